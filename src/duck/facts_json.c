@@ -241,7 +241,9 @@ static const char *find_options(struct ei_facts *f, struct ei_json_look *look,
     struct ei_rows columns = {0};
     int records = switched(f, "records"); /* are objects rows? */
     if (given != NULL || look->sample.len == 0) {
-        bool bare = given == NULL || (records < 0 ? !look->objects : records == 0);
+        const char *first = given == NULL ? NULL : strstr(given, ":=");
+        bool several = first != NULL && strstr(first + 2, ":=") != NULL;
+        bool bare = given == NULL || (records < 0 ? !look->objects && !several : records == 0);
         ei_buf_printf(options, ", columns=%s, records='%s'",
                       given == NULL ? "{'json': 'JSON'}" : given, bare ? "false" : "true");
         return NULL;

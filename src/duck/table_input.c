@@ -144,34 +144,23 @@ static void put_part_head(struct text *x, const Eider__V1__TableInput *in, const
     ei_buf_printf(&x->sql, " FROM %s([", function);
 }
 
+/* Whole files that follow each other are one call; rows come in the order of the slices. */
 static void parquet_text(struct text *x, const Eider__V1__TableInput *in,
                          const Eider__V1__Split *split) {
-    size_t whole = 0;
-    for (size_t i = 0; i < split->n_slices; i++) {
-        if (!is_whole(split->slices[i]))
-            continue;
-        if (whole++ == 0)
-            put_part_head(x, in, "read_parquet");
-        else
-            ei_buf_puts(&x->sql, ", ");
-        ei_buf_sql_string(&x->sql, split->slices[i]->path);
-    }
-    if (whole > 0) {
-        ei_buf_putc(&x->sql, ']');
-        put_options(&x->sql, in->options);
-        ei_buf_putc(&x->sql, ')');
-    }
     bool numbered = in->options != NULL && strstr(in->options, "file_row_number=") != NULL;
-    for (size_t i = 0; i < split->n_slices; i++) {
-        const Eider__V1__FileSlice *s = split->slices[i];
-        if (is_whole(s))
-            continue;
+    for (size_t i = 0; i < split->n_slices;) {
+        const Eider__V1__FileSlice *s = split->slices[i++];
         put_part_head(x, in, "read_parquet");
         ei_buf_sql_string(&x->sql, s->path);
+        for (; is_whole(s) && i < split->n_slices && is_whole(split->slices[i]); i++) {
+            ei_buf_puts(&x->sql, ", ");
+            ei_buf_sql_string(&x->sql, split->slices[i]->path);
+        }
         ei_buf_putc(&x->sql, ']');
         put_options(&x->sql, in->options);
-        ei_buf_printf(&x->sql, "%s) WHERE file_row_number < %llu",
-                      numbered ? "" : ", file_row_number=true", (unsigned long long)s->end);
+        ei_buf_puts(&x->sql, is_whole(s) || numbered ? ")" : ", file_row_number=true)");
+        if (!is_whole(s))
+            ei_buf_printf(&x->sql, " WHERE file_row_number < %llu", (unsigned long long)s->end);
         if (s->begin > 0)
             ei_buf_printf(&x->sql, " AND file_row_number >= %llu", (unsigned long long)s->begin);
     }

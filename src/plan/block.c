@@ -84,6 +84,7 @@ static int plan_spread(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                        struct ei_plan_modifiers *m, struct ei_plan_frag *out) {
     if (m->distinct_on)
         return ei_plan_whole(ctx, "DISTINCT ON");
+    size_t items = ei_tree_len(ei_tree_get(b->node, "select_list"));
     int status = describe_block(ctx, b);
     if (status == EI_PLAN_OK)
         status = ei_plan_modifiers_bind(ctx, &b->scope, b->node, &b->out, m);
@@ -91,8 +92,10 @@ static int plan_spread(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
         return status;
     b->visible = m->visible;
     b->has_limit = m->limit != NULL;
-    ei_plan_schema_release(&b->out);
-    status = describe_block(ctx, b);
+    if (ei_tree_len(ei_tree_get(b->node, "select_list")) > items) { /* what it is ordered by */
+        ei_plan_schema_release(&b->out);
+        status = ei_plan_describe(ctx, b->node, &b->out);
+    }
     if (status != EI_PLAN_OK)
         return status;
     set_flags(ctx, b);

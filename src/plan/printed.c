@@ -39,15 +39,14 @@ static bool loses_brackets(struct json_object *node) {
            ei_tree_is(ei_tree_get(node, "lower"), "class", "COLLATE");
 }
 
+/* COALESCE of one value stands for the brackets: the collation still holds for both bounds. */
 static void keep_between(struct json_object *node) {
-    struct json_object *x = ei_tree_get(node, "input");
-    struct json_object *from =
-        ei_tree_equal(ei_tree_copy(x), ei_tree_copy(ei_tree_get(node, "lower")));
-    struct json_object *to =
-        ei_tree_equal(ei_tree_copy(x), ei_tree_copy(ei_tree_get(node, "upper")));
-    ei_tree_set_str(from, "type", "COMPARE_GREATERTHANOREQUALTO");
-    ei_tree_set_str(to, "type", "COMPARE_LESSTHANOREQUALTO");
-    ei_tree_replace(node, ei_tree_and(from, to));
+    struct json_object *lower = json_object_new_object(), *children = json_object_new_array();
+    json_object_array_add(children, ei_tree_copy(ei_tree_get(node, "lower")));
+    ei_tree_set_str(lower, "class", "OPERATOR");
+    ei_tree_set_str(lower, "type", "OPERATOR_COALESCE");
+    ei_tree_set(lower, "children", children);
+    ei_tree_set(node, "lower", lower);
 }
 
 static bool find_ref(void *arg, struct json_object *node) {
@@ -116,7 +115,8 @@ static int keep_name(struct naming *n, struct json_object *item) {
     static const char SELECT[] = "SELECT ";
     bool changes = false;
     ei_tree_walk(item, find_change, &changes);
-    if (!changes)
+    /* 1e1000 is printed only after the change */
+    if (!changes || strstr(json_object_to_json_string(item), "Infinity }") != NULL)
         return 0;
     char *text = NULL;
     struct json_object *document = ei_tree_select(item);

@@ -56,6 +56,7 @@ static bool make_key(struct ranging *r) {
     ei_buf_puts(&r->key, "create_sort_key(");
     for (size_t i = 0; i < ei_tree_len(r->m->orders); i++) {
         long column = r->m->outputs[i];
+        EI_ASSERT((size_t)column < r->schema->count);
         const char *how = direction(r->ctx, ei_tree_at(r->m->orders, i));
         if (how == NULL || !sortable(r->schema->columns[column].type))
             return false;

@@ -80,6 +80,8 @@ static int resolve_table(struct walker *w, struct json_object *node) {
         .visible = has_alias ? NULL : alias};
     struct json_object *table = ei_tree_table(input, alias);
     ei_tree_set(table, "column_name_alias", ei_tree_copy(ei_tree_get(node, "column_name_alias")));
+    if (ei_tree_len(ei_tree_get(node, "column_name_alias")) > 0) /* t(a, b) alone is a call */
+        ei_tree_set_str(table, "alias", alias);
     ei_tree_set(table, "sample", ei_tree_copy(ei_tree_get(node, "sample")));
     ei_tree_set(table, "at_clause", ei_tree_copy(ei_tree_get(node, "at_clause")));
     int status = EI_PLAN_OK;

@@ -95,14 +95,15 @@ class Select:
         self.joins, self.where, self.groups, self.sets = [], [], [], None
         self.having, self.qualify, self.orders, self.limit, self.offset = [], [], [], None, None
         self.more_orders = 0  # in front of those that make the order total
+        self.star = None  # stands for the items
         self.names, self.bare = [], ()  # of its columns, in place of c0, c1, ...; columns that are written without their table
 
     def text(self):
         parts = ["WITH " + ", ".join(self.ctes)] if self.ctes else []
         first = f"DISTINCT ON ({self.distinct_on}) " if self.distinct_on else "DISTINCT " if self.distinct else ""
-        parts.append("SELECT " + first +
+        parts.append("SELECT " + first + (self.star or
                      ", ".join(f"{item.sql} AS {self.names[i % len(self.names)] if self.names else f'c{i}'}"
-                               for i, item in enumerate(self.items)))
+                               for i, item in enumerate(self.items))))
         parts.append("FROM " + self.source + "".join(" " + j for j in self.joins))
         if self.where:
             parts.append("WHERE " + " AND ".join(self.where))
@@ -651,6 +652,14 @@ class Maker:
             query.orders = [first + self.any(("", " DESC"))] + query.orders
             query.more_orders = 1
 
+    def starred(self, inner):
+        """All columns of a query, ordered by expressions that are none of them."""
+        outer = Select()
+        outer.items, outer.source, outer.has_more = inner.items, f"({inner.text()}) a(z)", True
+        outer.star = self.any(("*", "a.*", "COLUMNS(*)", "* REPLACE (z IS NULL AS z)"))
+        outer.orders = ["a.z IS NULL", "a.z::VARCHAR DESC", "hash(a.z)"][:self.any((1, 2, 3))]
+        return outer
+
     def query(self):
         query = self.set_operation() if self.chance(0.15) else self.select(self.any(self.depths))
         if isinstance(query, SetOperation):
@@ -662,4 +671,4 @@ class Maker:
         elif self.chance(0.4) and not query.distinct_on:
             self.call_by_name(query, False)
             self.call_alike(query)
-        return Statement(self.ctes, query)
+        return Statement(self.ctes, self.starred(query) if self.chance(0.04) else query)

@@ -74,3 +74,11 @@ SELECT x AS m FROM dim a FULL JOIN ev b ON a.g = b.g ORDER BY m IS NULL, 1 LIMIT
 -- what a SEMI or ANTI join hides makes no name ambiguous
 SELECT a.k AS class FROM ev a SEMI JOIN dim b ON b.g = a.g GROUP BY a.k HAVING class > 2;
 SELECT a.k AS class FROM ev a SEMI JOIN dim b ON b.g = a.g JOIN dim c ON a.g = c.g GROUP BY c.class, a.k HAVING class > 1;
+-- a star of as many columns as there are items with those of the ORDER BY
+-- ordered
+SELECT * FROM (SELECT id, k FROM ev) ORDER BY -id;
+-- ordered
+SELECT * FROM (SELECT id, k, g FROM ev) ORDER BY id % 7, -id LIMIT 5;
+SELECT count(*) AS n FROM ev WHERE 'b' BETWEEN (left(s, 0) COLLATE NOCASE) AND 'C' || s;
+SELECT count(*) AS n, max(first) AS m FROM ev ev(first);
+SELECT 1e1000, -1e1000, count(*) FROM ev WHERE id < 1e1000;
