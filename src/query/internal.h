@@ -462,6 +462,9 @@ int ei_binder_describe(struct ei_binder *b, const char *sql, struct ei_plan_sche
                        struct ei_error *e);
 void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env);
 duckdb_connection ei_binder_connection(struct ei_binder *b);
+const struct ei_plan_relation *ei_binder_relation(const struct ei_binder *b,
+                                                  size_t i); /* or NULL */
+bool ei_binder_looks(const struct ei_binder *b);             /* functions of DuckDB look at files */
 /* Has one of the loaded tables of files a column of that name? */
 bool ei_binder_has_column(const struct ei_binder *b, const char *name);
 int ei_binder_to_sql(struct ei_binder *b, struct json_object *tree, char **sql, struct ei_error *e);
@@ -499,6 +502,21 @@ int ei_binder_absolute(struct ei_binder *b, const char *from, char **out, struct
 /* ---- literals.c ---- */
 /* Replaces now(), current_date and their like in the tree by literals of this moment. */
 int ei_literals_fix(struct ei_binder *b, struct json_object *tree, struct ei_error *e);
+bool ei_literals_any(const struct ei_binder *b, struct json_object *tree); /* to be replaced */
+
+/* ---- stand_in.c; the caller frees the texts ---- */
+bool ei_schema_has_typeless(const struct ei_plan_schema *s);
+char *ei_stand_in_sql(const char *name, const struct ei_plan_schema *s);
+bool ei_stand_in_is_view(const char *sql);
+char *ei_stand_in_for(struct json_object *node, const struct ei_plan_schema *s); /* or NULL */
+
+/* ---- plans.c ---- */
+/* With the statement's tables loaded. NULL: its plan is not to be kept. */
+char *ei_plans_question(const struct ei_binder *b, const char *sql, const char *named);
+bool ei_plans_recall(struct ei_memo *memo, const char *question, struct ei_plan_schema *schema,
+                     Eider__V1__JobSpec **spec);
+void ei_plans_remember(struct ei_memo *memo, const char *question,
+                       const struct ei_plan_schema *schema, const Eider__V1__JobSpec *spec);
 
 /* ---- batches.c: result files as DuckDB's vectors; in a work lane ---- */
 struct ei_batches;

@@ -20,7 +20,6 @@
 
 /* Nothing runs here but small helpers: optimising them costs more than it gains. */
 #define NO_OPTIMIZER "PRAGMA disable_optimizer"
-#define EMPTY_VIEW "CREATE OR REPLACE TEMP VIEW "
 
 /* Expressions nest deeply: json-c's own limit is 32 levels. */
 #define TREE_DEPTH_MAX 4000
@@ -39,9 +38,10 @@ struct ei_binder {
     const struct ei_prepare_input *in;
     duckdb_connection user, stage, files; /* the last two NULL until needed */
     struct ei_buf settings;               /* SET statements, for the stages' connection */
-    duckdb_prepared_statement print;      /* json_deserialize_sql($1) */
-    struct ei_map stage_tables;           /* name -> its CREATE statement, owned: made already */
-    struct json_object *template_tree;    /* of SELECT 1, to print single expressions */
+    struct ei_buf owed; /* statements for `user`, put off: a plan that is known needs none */
+    duckdb_prepared_statement print;   /* json_deserialize_sql($1) */
+    struct ei_map stage_tables;        /* name -> its CREATE statement, owned: made already */
+    struct json_object *template_tree; /* of SELECT 1, to print single expressions */
     struct loaded *tables;
     size_t count, capacity;
     bool filename; /* the statement speaks of this column */
@@ -55,15 +55,23 @@ int ei_binder_create(const struct ei_prepare_input *in, struct ei_binder **out,
     b->in = in;
     *out = b;
     ei_buf_puts(&b->settings, NO_OPTIMIZER);
-    if (ei_host_connect(in->host, &b->user, e) != 0)
+    ei_buf_puts(&b->owed, "SET file_search_path=");
+    ei_buf_sql_string(&b->owed, in->directory);
+    ei_buf_puts(&b->owed, "; " NO_OPTIMIZER ";");
+    return ei_host_connect(in->host, &b->user, e);
+}
+
+static void put_off(struct ei_binder *b, char *sql_owned) {
+    if (sql_owned != NULL)
+        ei_buf_printf(&b->owed, "%s;", sql_owned);
+    free(sql_owned);
+}
+
+static int need_user(struct ei_binder *b, struct ei_error *e) {
+    if (b->owed.len > 0 && ei_duck_run(b->user, b->owed.data, e) != 0)
         return -1;
-    struct ei_buf sql = {0};
-    ei_buf_puts(&sql, "SET file_search_path=");
-    ei_buf_sql_string(&sql, in->directory);
-    ei_buf_puts(&sql, "; " NO_OPTIMIZER);
-    int rc = ei_duck_run(b->user, sql.data, e);
-    ei_buf_release(&sql);
-    return rc;
+    ei_buf_clear(&b->owed);
+    return 0;
 }
 
 static int need_stage(struct ei_binder *b, struct ei_error *e) {
@@ -86,6 +94,7 @@ void ei_binder_destroy(struct ei_binder *b) {
     free(b->tables);
     json_object_put(b->template_tree);
     ei_buf_release(&b->settings);
+    ei_buf_release(&b->owed);
     for (size_t i = 0; i < b->stage_tables.count; i++)
         free(b->stage_tables.entries[i].value);
     ei_map_release(&b->stage_tables);
@@ -109,6 +118,8 @@ bool ei_binder_has_column(const struct ei_binder *b, const char *name) {
 }
 
 duckdb_connection ei_binder_connection(struct ei_binder *b) {
+    struct ei_error later; /* what fails stays owed, and is told when a text is described */
+    (void)need_user(b, &later);
     return b->user;
 }
 
@@ -135,7 +146,7 @@ static int parse_text(struct ei_binder *b, const char *sql, char **text, struct 
     ei_buf_puts(&call, "SELECT CAST(json_serialize_sql(");
     ei_buf_sql_string(&call, sql);
     ei_buf_puts(&call, ") AS VARCHAR)");
-    int rc = ei_host_text(b->user, call.data, text, e);
+    int rc = ei_host_text(ei_binder_connection(b), call.data, text, e);
     ei_buf_release(&call);
     if (rc == 0 && strlen(*text) > TREE_BYTES_MAX) {
         free(*text);
@@ -400,58 +411,18 @@ static int load_node(struct ei_binder *b, struct json_object *node, int depth,
     return looks_like_file(name) ? load_call(b, "", NULL, name, out, e) : 0;
 }
 
-static void put_no_rows(struct ei_buf *sql, const struct ei_plan_schema *s) {
-    for (size_t i = 0; i < s->count; i++) {
-        ei_buf_printf(sql, "%sCAST(NULL AS %s) AS ", i == 0 ? "SELECT " : ", ", s->columns[i].type);
-        ei_buf_sql_ident(sql, s->columns[i].name);
-    }
-    ei_buf_puts(sql, " WHERE false");
-}
-
-static void put_columns(struct ei_buf *sql, const struct ei_plan_schema *s) {
-    for (size_t i = 0; i < s->count; i++) {
-        ei_buf_puts(sql, i == 0 ? "" : ", ");
-        ei_buf_sql_ident(sql, s->columns[i].name);
-        ei_buf_printf(sql, " %s", s->columns[i].type);
-    }
-}
-
-static bool has_typeless(const struct ei_plan_schema *s) {
-    for (size_t i = 0; i < s->count; i++)
-        if (strcmp(s->columns[i].type, EI_TYPELESS) == 0)
-            return true;
-    return false;
-}
-
-/* A view keeps the type "NULL" of a column, a table does not. */
-static char *empty_table_sql(const char *name, const struct ei_plan_schema *s) {
-    struct ei_buf sql = {0};
-    if (has_typeless(s)) {
-        ei_buf_puts(&sql, EMPTY_VIEW);
-        ei_buf_sql_ident(&sql, name);
-        ei_buf_puts(&sql, " AS ");
-        put_no_rows(&sql, s);
-        return ei_buf_steal(&sql);
-    }
-    ei_buf_puts(&sql, "CREATE OR REPLACE TEMP TABLE ");
-    ei_buf_sql_ident(&sql, name);
-    ei_buf_puts(&sql, " (");
-    put_columns(&sql, s);
-    ei_buf_puts(&sql, ")");
-    return ei_buf_steal(&sql);
-}
-
-static int create_empty(duckdb_connection c, const char *name, const struct ei_plan_schema *s,
-                        struct ei_error *e) {
-    char *sql = empty_table_sql(name, s);
-    int rc = ei_duck_run(c, sql, e);
-    free(sql);
-    return rc;
-}
-
 int ei_binder_stand_in(struct ei_binder *b, const char *name, const struct ei_plan_schema *s,
                        struct ei_error *e) {
-    return create_empty(b->user, name, s, e);
+    put_off(b, ei_stand_in_sql(name, s));
+    return need_user(b, e);
+}
+
+const struct ei_plan_relation *ei_binder_relation(const struct ei_binder *b, size_t i) {
+    return i < b->count ? &b->tables[i].relation : NULL;
+}
+
+bool ei_binder_looks(const struct ei_binder *b) {
+    return b->looks;
 }
 
 uint64_t ei_binder_bytes(const struct ei_binder *b) {
@@ -468,23 +439,20 @@ int ei_binder_set(struct ei_binder *b, const char *sql, struct ei_error *e) {
     return b->stage == NULL ? 0 : ei_duck_run(b->stage, sql, e);
 }
 
-static bool is_view(const char *sql) {
-    return strncmp(sql, EMPTY_VIEW, strlen(EMPTY_VIEW)) == 0;
-}
-
 /* The planner describes many texts over the same inputs: each is made once. */
 static int create_stage_input(struct ei_binder *b, const char *name, const struct ei_plan_schema *s,
                               struct ei_error *e) {
-    char *sql = empty_table_sql(name, s);
+    char *sql = ei_stand_in_sql(name, s);
     const char *made = ei_map_get(&b->stage_tables, name);
     if (made != NULL && strcmp(made, sql) == 0) {
         free(sql);
         return 0;
     }
     int rc = 0;
-    if (made != NULL && is_view(made) != is_view(sql)) { /* the one does not replace the other */
+    if (made != NULL && ei_stand_in_is_view(made) !=
+                            ei_stand_in_is_view(sql)) { /* the one does not replace the other */
         struct ei_buf drop = {0};
-        ei_buf_puts(&drop, is_view(made) ? "DROP VIEW " : "DROP TABLE ");
+        ei_buf_puts(&drop, ei_stand_in_is_view(made) ? "DROP VIEW " : "DROP TABLE ");
         ei_buf_sql_ident(&drop, name);
         rc = ei_duck_run(b->stage, drop.data, e);
         ei_buf_release(&drop);
@@ -495,25 +463,6 @@ static int create_stage_input(struct ei_binder *b, const char *name, const struc
         free(ei_map_put(&b->stage_tables, name, sql));
     else
         free(sql);
-    return rc;
-}
-
-/* DuckDB knows its own readers; ours get a macro of the same name with the columns found. */
-static int create_stand_in(struct ei_binder *b, struct json_object *node,
-                           const struct ei_plan_schema *s, struct ei_error *e) {
-    struct json_object *function = NULL;
-    if (!json_object_object_get_ex(node, "function", &function))
-        return create_empty(b->user, ei_tree_str(node, "table_name"), s, e);
-    const char *name = ei_tree_str(function, "function_name");
-    bool log = strcasecmp(name, "read_access_log") == 0;
-    if (!log && strcasecmp(name, "read_lines") != 0)
-        return 0;
-    struct ei_buf sql = {0};
-    ei_buf_printf(&sql, "CREATE OR REPLACE TEMP MACRO %s(path%s) AS TABLE ", name,
-                  log ? ", malformed := 'skip'" : "");
-    put_no_rows(&sql, s);
-    int rc = ei_duck_run(b->user, sql.data, e);
-    ei_buf_release(&sql);
     return rc;
 }
 
@@ -573,7 +522,8 @@ static int load_table(struct ei_binder *b, struct json_object *node, struct ei_e
     }
     struct loaded *t = keep(b, key, facts);
     add_statistics(b, node, t);
-    return create_stand_in(b, node, &t->relation.schema, e);
+    put_off(b, ei_stand_in_for(node, &t->relation.schema));
+    return 0;
 }
 
 void ei_binder_want_filename(struct ei_binder *b) {
@@ -633,7 +583,7 @@ static int parse(void *ctx, const char *sql, struct json_object **tree, struct e
 int ei_binder_describe(struct ei_binder *b, const char *sql, struct ei_plan_schema *out,
                        struct ei_error *e) {
     char *text = NULL;
-    if (ei_readers_replace(b, sql, &text, e) != 0)
+    if (need_user(b, e) != 0 || ei_readers_replace(b, sql, &text, e) != 0)
         return -1;
     int rc =
         ei_rights_describe(b->in, b->looks, b->user, text != NULL ? text : sql, sql, false, out, e);
@@ -653,7 +603,7 @@ static int describe_stage(struct ei_binder *b, const char *sql, const char *cons
     for (size_t i = 0; i < table_count; i++) {
         if (create_stage_input(b, table_names[i], tables[i], e) != 0)
             return -1;
-        typeless = typeless || has_typeless(tables[i]);
+        typeless = typeless || ei_schema_has_typeless(tables[i]);
     }
     return ei_rights_describe(b->in, b->looks, b->stage, sql, sql, typeless, out, e);
 }
@@ -664,12 +614,12 @@ static int describe(void *ctx, const char *sql, const char *const *table_names,
     struct ei_binder *b = ctx;
     struct ei_memo *memo = b->in->host->memo;
     if (table_count == 0)
-        return ei_rights_describe(b->in, b->looks, b->user, sql, sql, ei_describe_typeless(sql),
-                                  out, e);
+        return ei_rights_describe(b->in, b->looks, ei_binder_connection(b), sql, sql,
+                                  ei_describe_typeless(sql), out, e);
     struct ei_buf question = {0};
     ei_buf_printf(&question, "describe %s\n%s", b->settings.data, sql);
     for (size_t i = 0; i < table_count; i++) {
-        char *table = empty_table_sql(table_names[i], tables[i]);
+        char *table = ei_stand_in_sql(table_names[i], tables[i]);
         ei_buf_printf(&question, "\n%s", table);
         free(table);
     }

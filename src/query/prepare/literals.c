@@ -184,3 +184,23 @@ int ei_literals_fix(struct ei_binder *b, struct json_object *tree, struct ei_err
     (void)ei_duck_run(c, "ROLLBACK", &ignored);
     return rc;
 }
+
+struct search {
+    const struct ei_binder *binder;
+    struct json_object *tree;
+    bool found;
+};
+
+static bool find_moment(void *arg, struct json_object *node) {
+    struct search *s = arg;
+    s->found = s->found || moment_of(node) != NULL ||
+               keyword_of(s->binder, s->tree, node) != NULL ||
+               strcasecmp(ei_tree_str(node, "function_name"), "ago") == 0;
+    return !s->found;
+}
+
+bool ei_literals_any(const struct ei_binder *b, struct json_object *tree) {
+    struct search s = {b, tree, false};
+    ei_tree_walk(tree, find_moment, &s);
+    return s.found;
+}

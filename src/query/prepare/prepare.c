@@ -221,13 +221,13 @@ static int describe_parsed(struct ei_binder *b, const struct parsed *p, struct e
 
 /* Wrong SQL is told with its place in the user's own text. Only the planner knows the name that
  * DuckDB gives to a file without an alias: what it can bind is right. */
-static int plan_parsed(struct ei_binder *b, struct parsed *p, struct ei_plan_schema *schema,
-                       Eider__V1__JobSpec **spec, struct ei_error *e) {
+static int plan_anew(struct ei_binder *b, struct parsed *p, bool of_now,
+                     struct ei_plan_schema *schema, Eider__V1__JobSpec **spec, struct ei_error *e) {
     struct ei_error own = {0};
     struct ei_plan_env env;
     ei_binder_env(b, &env);
     bool binds = describe_parsed(b, p, schema, &own) == 0;
-    int rc = ei_literals_fix(b, p->tree, e);
+    int rc = of_now ? ei_literals_fix(b, p->tree, e) : 0;
     if (rc == 0)
         rc = ei_plan_select(&env, p->text, p->tree, spec, e);
     if (rc != 0) {
@@ -243,6 +243,21 @@ static int plan_parsed(struct ei_binder *b, struct parsed *p, struct ei_plan_sch
             replace(&last->columns[i]->name, schema->columns[i].name);
     }
     return 0;
+}
+
+static int plan_parsed(struct ei_binder *b, struct parsed *p, struct ei_plan_schema *schema,
+                       Eider__V1__JobSpec **spec, struct ei_error *e) {
+    struct ei_memo *memo = ei_binder_input(b)->host->memo;
+    char *question = ei_plans_question(b, p->text, p->named);
+    int rc = 0;
+    if (!ei_plans_recall(memo, question, schema, spec)) {
+        bool of_now = ei_literals_any(b, p->tree);
+        rc = plan_anew(b, p, of_now, schema, spec, e);
+        if (rc == 0 && question != NULL && !of_now)
+            ei_plans_remember(memo, question, schema, *spec);
+    }
+    free(question);
+    return rc;
 }
 
 int ei_prepare_query(const struct ei_prepare_input *in, struct ei_binder *b, const char *sql,
