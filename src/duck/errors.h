@@ -22,4 +22,9 @@ int ei_duck_result_error(duckdb_result *result, struct ei_error *e);
 /* Runs statements whose result nobody needs. */
 int ei_duck_run(duckdb_connection c, const char *sql, struct ei_error *e);
 
+/* Runs one, and hands its rows on as they come, in their order. */
+typedef int (*ei_duck_chunk_fn)(void *arg, duckdb_data_chunk chunk, struct ei_error *e);
+int ei_duck_stream(duckdb_prepared_statement statement, ei_duck_chunk_fn take, void *arg,
+                   struct ei_error *e);
+
 #endif

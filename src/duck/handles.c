@@ -47,3 +47,25 @@ void ei_handle_remove(uint64_t handle) {
     }
     pthread_mutex_unlock(&table.lock);
 }
+
+int ei_handle_register_table(duckdb_connection c, const char *name,
+                             duckdb_table_function_bind_t bind, duckdb_table_function_init_t init,
+                             duckdb_table_function_init_t local_init,
+                             duckdb_table_function_t function, struct ei_error *e) {
+    duckdb_table_function f = duckdb_create_table_function();
+    duckdb_logical_type ubigint = duckdb_create_logical_type(DUCKDB_TYPE_UBIGINT);
+    duckdb_table_function_set_name(f, name);
+    duckdb_table_function_add_parameter(f, ubigint);
+    duckdb_table_function_set_bind(f, bind);
+    duckdb_table_function_set_init(f, init);
+    if (local_init != NULL)
+        duckdb_table_function_set_local_init(f, local_init);
+    duckdb_table_function_set_function(f, function);
+    duckdb_table_function_supports_projection_pushdown(f, true);
+    duckdb_state state = duckdb_register_table_function(c, f);
+    duckdb_destroy_logical_type(&ubigint);
+    duckdb_destroy_table_function(&f);
+    if (state == DuckDBSuccess)
+        return 0;
+    return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function %s", name);
+}

@@ -3,12 +3,21 @@
 #ifndef EIDER_DUCK_HANDLES_H
 #define EIDER_DUCK_HANDLES_H
 
+#include "duck/api.h"
+
 #include <stdint.h>
 
-enum ei_handle_kind { EI_HANDLE_SINK = 1, EI_HANDLE_SOURCE = 2 };
+enum ei_handle_kind { EI_HANDLE_SINK = 1, EI_HANDLE_SOURCE = 2, EI_HANDLE_PACKED = 3 };
 
 uint64_t ei_handle_add(enum ei_handle_kind kind, void *object);
 void *ei_handle_get(enum ei_handle_kind kind, uint64_t handle); /* NULL if unknown */
 void ei_handle_remove(uint64_t handle);
+
+/* A table function of one such number, which is told the columns that are needed. local_init may be
+ * NULL. */
+int ei_handle_register_table(duckdb_connection c, const char *name,
+                             duckdb_table_function_bind_t bind, duckdb_table_function_init_t init,
+                             duckdb_table_function_init_t local_init,
+                             duckdb_table_function_t function, struct ei_error *e);
 
 #endif

@@ -169,36 +169,8 @@ static int run_wrapped(duckdb_connection c, const char *select, const duckdb_log
     return status;
 }
 
-static int stream_result(duckdb_result *result, struct sink *s, struct ei_error *e) {
-    for (;;) {
-        duckdb_data_chunk chunk = duckdb_fetch_chunk(*result);
-        if (chunk == NULL)
-            break;
-        idx_t n = duckdb_data_chunk_get_size(chunk);
-        int status = n > 0 ? sink_chunk(s, chunk, 0, NULL) : 0;
-        duckdb_destroy_data_chunk(&chunk);
-        if (status != 0 || n == 0)
-            return status;
-    }
-    const char *why = duckdb_result_error(result);
-    return why == NULL || why[0] == '\0' ? 0 : ei_duck_result_error(result, e);
-}
-
-static int run_streaming(duckdb_prepared_statement statement, struct sink *s, struct ei_error *e) {
-    duckdb_pending_result pending = NULL;
-    duckdb_result result = {0};
-    int status = 0;
-    if (duckdb_pending_prepared_streaming(statement, &pending) == DuckDBError) {
-        status = ei_duck_error(duckdb_pending_error(pending), -1, e);
-    } else {
-        if (duckdb_execute_pending(pending, &result) == DuckDBError)
-            status = ei_duck_result_error(&result, e);
-        else
-            status = stream_result(&result, s, e);
-        duckdb_destroy_result(&result);
-    }
-    duckdb_destroy_pending(&pending);
-    return status;
+static int take_chunk(void *sink, duckdb_data_chunk chunk, struct ei_error *e) {
+    return sink_chunk(sink, chunk, 0, NULL);
 }
 
 static int check_options(const struct ei_sink_options *o, uint32_t columns, struct ei_error *e) {
@@ -225,7 +197,7 @@ static int run(duckdb_connection c, const char *sql, duckdb_prepared_statement s
         status = ei_exchange_writer_create(o, &s->layout, &s->writer, e);
     if (status == 0) {
         s->vectors = ei_calloc(s->layout.count, sizeof *s->vectors);
-        status = o->keep_order ? run_streaming(statement, s, e)
+        status = o->keep_order ? ei_duck_stream(statement, take_chunk, s, e)
                                : run_wrapped(c, sql, types, statement == NULL, o, s, e);
         if (s->failed) { /* ours says more than DuckDB's words about it */
             if (e != NULL)

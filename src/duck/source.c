@@ -282,21 +282,8 @@ static int register_row(duckdb_connection c, struct ei_error *e) {
 int ei_duck_register_source(duckdb_connection c, struct ei_error *e) {
     if (register_row(c, e) != 0)
         return -1;
-    duckdb_table_function f = duckdb_create_table_function();
-    duckdb_logical_type ubigint = duckdb_create_logical_type(DUCKDB_TYPE_UBIGINT);
-    duckdb_table_function_set_name(f, "eider_exchange");
-    duckdb_table_function_add_parameter(f, ubigint);
-    duckdb_table_function_set_bind(f, source_bind);
-    duckdb_table_function_set_init(f, source_init);
-    duckdb_table_function_set_local_init(f, source_local_init);
-    duckdb_table_function_set_function(f, source_function);
-    duckdb_table_function_supports_projection_pushdown(f, true);
-    duckdb_state state = duckdb_register_table_function(c, f);
-    duckdb_destroy_logical_type(&ubigint);
-    duckdb_destroy_table_function(&f);
-    if (state == DuckDBSuccess)
-        return 0;
-    return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function eider_exchange");
+    return ei_handle_register_table(c, "eider_exchange", source_bind, source_init,
+                                    source_local_init, source_function, e);
 }
 
 /* ---- binding ---- */

@@ -9,7 +9,6 @@
  *
  * Slices are used by several tasks at a time; one that is being read for the first time, or that
  * is to go, counts as not there for others, who read the file. */
-#include "base/hash.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "duck/errors.h"
@@ -141,30 +140,13 @@ void ei_cache_sweep(struct cache *c, duckdb_connection connection) {
 
 /* ---- coming ---- */
 
-static char *name_of(const Eider__V1__TableInput *in, const Eider__V1__FileSlice *s) {
-    struct ei_buf text = {0};
-    ei_buf_printf(&text, "%s|%d|%s|%s|%s|%" PRIu64 "|%" PRIu64 "|%" PRIu64 "|%" PRId64, in->cache,
-                  (int)in->kind, in->options, in->first_options, s->path, s->begin, s->end,
-                  s->file_size, s->file_mtime_ns);
-    for (size_t i = 0; i < in->n_columns; i++)
-        ei_buf_printf(&text, "|%s %s", in->columns[i]->name, in->columns[i]->type);
-    uint64_t a = ei_hash_bytes(text.data, text.len);
-    ei_buf_putc(&text, '|');
-    char *name = ei_asprintf("c_%016" PRIx64 "%016" PRIx64, a, ei_hash_bytes(text.data, text.len));
-    ei_buf_release(&text);
-    return name;
-}
-
 static int fill(duckdb_connection connection, const Eider__V1__TableInput *in,
-                Eider__V1__FileSlice *slice, const char *scratch, struct slice *s) {
-    Eider__V1__Split one = EIDER__V1__SPLIT__INIT;
+                Eider__V1__FileSlice *slice, struct slice *s) {
     struct ei_error e;
     struct ei_duck_table *table = NULL;
     struct ei_buf sql = {0};
     struct ei_rows rows = {0};
-    one.slices = &slice;
-    one.n_slices = 1;
-    int rc = ei_duck_bind_table(connection, in, &one, scratch, &table, &e);
+    int rc = ei_unit_bind(connection, in, slice, &table, &e);
     ei_buf_printf(&sql, "CREATE TABLE eider_cache.%s AS FROM ", s->name);
     ei_buf_sql_ident(&sql, in->name);
     if (rc == 0)
@@ -186,8 +168,8 @@ static int fill(duckdb_connection connection, const Eider__V1__TableInput *in,
 /* The slice with one more user, or NULL. */
 static struct slice *take(struct cache *c, duckdb_connection connection,
                           const Eider__V1__TableInput *in, Eider__V1__FileSlice *file,
-                          const char *scratch, uint64_t budget) {
-    char *name = name_of(in, file);
+                          uint64_t budget) {
+    char *name = ei_unit_name(in, file, in->cache);
     uv_mutex_lock(&c->lock);
     struct slice *s = ei_map_get(&c->slices, name);
     bool wanted = ei_map_get(&c->kept, in->cache) != NULL, there = s != NULL;
@@ -207,7 +189,7 @@ static struct slice *take(struct cache *c, duckdb_connection connection,
     free(name);
     if (s == NULL || there)
         return s;
-    int rc = fill(connection, in, file, scratch, s);
+    int rc = fill(connection, in, file, s);
     uv_mutex_lock(&c->lock);
     s->ready = rc == 0;
     if (rc != 0) {
@@ -234,20 +216,23 @@ static int make_view(duckdb_connection connection, const char *name, const struc
 
 struct cache_lease *ei_cache_bind(struct cache *c, duckdb_connection connection,
                                   const Eider__V1__TableInput *in, const Eider__V1__Split *split,
-                                  const char *scratch, uint64_t budget) {
+                                  uint64_t budget) {
     if (in->cache[0] == '\0' || split->n_slices == 0 || split->n_slices > SLICES_MAX)
         return NULL;
     struct cache_lease *l = ei_calloc(1, sizeof *l);
-    l->slices = ei_calloc(split->n_slices, sizeof(struct slice *));
+    Eider__V1__FileSlice *units;
+    size_t count = ei_units_of(split, &units);
+    l->slices = ei_calloc(count, sizeof(struct slice *));
     bool all = true;
-    for (size_t i = 0; i < split->n_slices && all; i++) {
-        struct slice *s = take(c, connection, in, split->slices[i], scratch, budget);
+    for (size_t i = 0; i < count && all; i++) {
+        struct slice *s = take(c, connection, in, &units[i], budget);
         all = s != NULL;
         if (all) {
             l->slices[l->count++] = s;
             l->rows += s->rows;
         }
     }
+    free(units);
     if (all && make_view(connection, in->name, l) == 0)
         return l;
     ei_cache_leave(c, connection, l);

@@ -4,7 +4,9 @@
  *   slots.c  the slot threads and their queue
  *   task.c   one task on one connection, in a slot's thread
  *   files.c  a task whose rows go into files for people
- *   cache.c  tables that are kept in memory
+ *   cache.c  tables that CACHE TABLE keeps in memory
+ *   hot.c    columns that are kept because they are read often; mentions.c, units.c help
+ *   reduce.c whether a task groups its rows before it sends them
  *   owner.c  whose it is: her account, and what she may see
  *
  * A run belongs to the loop's thread, except between ei_slots_push and its return by ei_slots_take:
@@ -14,6 +16,7 @@
 
 #include "base/error.h"
 #include "duck/engine.h"
+#include "duck/table_input.h"
 #include "os/os.h"
 #include "wire/messages.h"
 
@@ -61,6 +64,8 @@ struct engine {
     uint64_t memory_bytes;      /* of the whole executor; changed when nothing is being opened */
     uint64_t slot_memory_bytes; /* a task's part */
     struct cache *cache;
+    struct hot *hot;      /* may be NULL, as may */
+    struct ei_memo *memo; /* of reduce.c */
     uint32_t slots;
 };
 
@@ -98,9 +103,40 @@ uint64_t ei_cache_bytes(struct cache *c); /* at the last look, in memory and spi
  * `budget` bytes are kept, others go. NULL: the files have to be read. */
 struct cache_lease *ei_cache_bind(struct cache *c, duckdb_connection connection,
                                   const Eider__V1__TableInput *in, const Eider__V1__Split *split,
-                                  const char *scratch, uint64_t budget);
+                                  uint64_t budget);
 uint64_t ei_cache_lease_rows(const struct cache_lease *l);
 void ei_cache_leave(struct cache *c, duckdb_connection connection, struct cache_lease *l);
+
+/* hot.c; from any thread */
+struct hot_lease;
+struct hot *ei_hot_create(void);
+/* The executor may have so much memory, and has so much: columns give way to what tasks need. */
+void ei_hot_limit(struct hot *h, uint64_t memory_bytes, uint64_t resident_bytes);
+/* NULL, which the next three take, too: nothing of this table is kept. */
+struct hot_lease *ei_hot_lease(struct hot *h, const Eider__V1__StageSpec *spec,
+                               const Eider__V1__TableInput *in, const Eider__V1__Split *split);
+/* Makes the table's view over columns in memory. False: the files have to be read. */
+bool ei_hot_bind(struct hot_lease *l, duckdb_connection c);
+/* The statement failed, as it needs columns that its text does not name: bind it again. */
+bool ei_hot_missed(const struct hot_lease *l);
+void ei_hot_leave(struct hot_lease *l, uint64_t cpu_us); /* that the statement took */
+void ei_hot_count(const struct hot_lease *l, Eider__V1__TaskStats *stats); /* of a bound one */
+
+/* mentions.c. By column: the text names it; it compares it with a constant. */
+void ei_mentions_find(const char *sql, const Eider__V1__TableInput *in, bool *named,
+                      bool *compared);
+
+/* units.c. The caller frees *out, whose paths are the split's, and the name. */
+size_t ei_units_of(const Eider__V1__Split *split, Eider__V1__FileSlice **out);
+/* A hash of all that its rows follow from. */
+char *ei_unit_name(const Eider__V1__TableInput *in, const Eider__V1__FileSlice *s,
+                   const char *more);
+int ei_unit_bind(duckdb_connection c, const Eider__V1__TableInput *in, Eider__V1__FileSlice *s,
+                 struct ei_duck_table **out, struct ei_error *e);
+
+/* reduce.c. With the task's table bound, of about so many rows. */
+bool ei_reduce_is_futile(struct engine *engine, duckdb_connection c, const Eider__V1__RunTask *m,
+                         uint64_t rows);
 
 /* owner.c. Ahead, what would take time when she waits. */
 void ei_owner_prepare(void);

@@ -2,6 +2,7 @@
 #include "executor/executor.h"
 
 #include "base/mem.h"
+#include "duck/memo.h"
 #include "executor/internal.h"
 #include "os/os.h"
 #include "os/view.h"
@@ -18,6 +19,7 @@
 
 #define WORKER_FD 3
 #define SLOTS_MAX 1024
+#define MEMO_BYTES (1u << 20)
 #define INTERRUPT_EVERY_MS 5 /* one that comes before its statement is lost: repeat */
 #define SAMPLE_EVERY_MS 100
 #define TRIM_AFTER_MS 500
@@ -75,6 +77,7 @@ static void hold(struct executor *x, struct run *r) {
 static void sample(uv_timer_t *timer) {
     struct executor *x = timer->data;
     uint64_t rss = ei_rss_bytes(0), spill = ei_tree_bytes(x->engine.spill_directory);
+    ei_hot_limit(x->engine.hot, x->engine.memory_bytes, rss);
     for (struct run *r = x->active; r; r = r->next_active) {
         if (rss > atomic_load(&r->peak_rss_bytes))
             atomic_store(&r->peak_rss_bytes, rss);
@@ -107,6 +110,7 @@ static void settle(struct executor *x) {
         push(x, r);
     }
     if (x->active_count == 0) {
+        ei_hot_limit(x->engine.hot, x->engine.memory_bytes, 0);
         uv_timer_stop(&x->sample_timer);
         uv_timer_start(&x->trim_timer, trim, x->trimmed ? SLEEP_AFTER_MS : TRIM_AFTER_MS, 0);
     } else if (!uv_is_active((uv_handle_t *)&x->sample_timer)) {
@@ -279,6 +283,7 @@ static void limit_done(uv_work_t *work, int status) {
     x->limiting = false;
     if (l->error.code == EI_OK)
         x->engine.memory_bytes = l->memory_bytes;
+    ei_hot_limit(x->engine.hot, x->engine.memory_bytes, 0);
     answer_limit(x, l->request, &l->error);
     free(l);
     settle(x);
@@ -346,6 +351,9 @@ static void setup(struct executor *x, const Eider__V1__ExecutorSetup *m, uint64_
     x->engine.slot_memory_bytes = m->slot_memory_bytes;
     x->setup_request = request;
     x->engine.cache = ei_cache_create();
+    x->engine.hot = ei_hot_create();
+    x->engine.memo = ei_memo_create(MEMO_BYTES);
+    ei_hot_limit(x->engine.hot, m->memory_bytes, 0);
     x->slots = ei_slots_create(&x->engine, x->engine.slots, &x->finished);
     open_database(x);
 }

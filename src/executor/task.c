@@ -1,6 +1,7 @@
 /* One task on one connection: views over its inputs, the stage's SELECT, one exchange file. */
 #include "base/mem.h"
 #include "duck/errors.h"
+#include "duck/packed_scan.h"
 #include "duck/sink.h"
 #include "duck/source.h"
 #include "duck/table_input.h"
@@ -19,6 +20,7 @@
 #define SINK_MEMORY_MAX (64ull << 20)
 #define SINK_MEMORY_MIN (4ull << 20)
 #define WARNINGS_MAX 20
+#define TEXT_ROW_BYTES 100 /* a guess, where a reader does not count rows */
 
 struct bound_exchange {
     struct ei_duck_source *source;
@@ -27,14 +29,23 @@ struct bound_exchange {
     size_t part_count;
 };
 
+struct bound_table {
+    const Eider__V1__TableInput *input;
+    const Eider__V1__Split *split;
+    struct cache_lease *cached;  /* its rows come from here, */
+    struct ei_duck_table *files; /* or from here, */
+    bool is_hot;                 /* or from: */
+    struct hot_lease *hot;
+};
+
 struct task {
     struct engine *engine;
     struct run *run;
     const Eider__V1__RunTask *m;
     duckdb_connection connection;
     struct bound_exchange *exchanges; /* n_exchanges of the spec */
-    struct ei_duck_table **tables;    /* n_tables + n_whole_tables; NULL: in memory, in */
-    struct cache_lease **leases;
+    struct bound_table *tables;
+    size_t table_count;
     struct ei_duck_engine *own; /* a database for this task alone; mostly NULL */
 };
 
@@ -128,34 +139,76 @@ static int bind_exchange(struct task *t, const Eider__V1__ExchangeInput *in,
 }
 
 /* ---- inputs: tables ---- */
+static int bind_rows(struct task *t, struct bound_table *b, struct ei_error *e) {
+    b->is_hot = ei_hot_bind(b->hot, t->connection);
+    return b->is_hot ? 0
+                     : ei_duck_bind_table(t->connection, b->input, b->split,
+                                          t->engine->scratch_directory, &b->files, e);
+}
+
+/* May the statement begin twice? Files and functions in Python would show it. */
+static bool is_repeatable(const Eider__V1__StageSpec *spec) {
+    return spec->files == NULL && strstr(spec->sql, "eider_python") == NULL;
+}
+
 static int bind_table(struct task *t, const Eider__V1__TableInput *in,
-                      const Eider__V1__Split *split, size_t n, struct ei_error *e) {
+                      const Eider__V1__Split *split, struct ei_error *e) {
+    static const Eider__V1__Split NONE = EIDER__V1__SPLIT__INIT;
     struct engine *engine = t->engine;
-    const char *scratch = engine->scratch_directory;
+    struct bound_table *b = &t->tables[t->table_count++];
+    *b = (struct bound_table){.input = in, .split = split != NULL ? split : &NONE};
     if (t->own == NULL)
-        t->leases[n] = ei_cache_bind(engine->cache, t->connection, in, split, scratch,
-                                     2 * engine->memory_bytes);
-    return t->leases[n] != NULL
-               ? 0
-               : ei_duck_bind_table(t->connection, in, split, scratch, &t->tables[n], e);
+        b->cached =
+            ei_cache_bind(engine->cache, t->connection, in, b->split, 2 * engine->memory_bytes);
+    if (b->cached != NULL)
+        return 0;
+    if (t->own == NULL && is_repeatable(t->m->spec))
+        b->hot = ei_hot_lease(engine->hot, t->m->spec, in, b->split);
+    return bind_rows(t, b, e);
 }
 
 static int bind_tables(struct task *t, struct ei_error *e) {
     const Eider__V1__StageSpec *spec = t->m->spec;
-    const Eider__V1__Split none = EIDER__V1__SPLIT__INIT;
-    size_t n = 0;
     for (size_t i = 0; i < spec->n_tables; i++) {
         const Eider__V1__TableInput *in = spec->tables[i];
-        bool split = strcmp(in->name, spec->split_table) == 0 && t->m->split;
-        if (bind_table(t, in, split ? t->m->split : &none, n++, e) != 0)
+        bool split = strcmp(in->name, spec->split_table) == 0;
+        if (bind_table(t, in, split ? t->m->split : NULL, e) != 0)
             return -1;
     }
     for (size_t i = 0; i < spec->n_whole_tables; i++) {
-        const Eider__V1__Split *files = i < spec->n_whole_splits ? spec->whole_splits[i] : &none;
-        if (bind_table(t, spec->whole_tables[i], files, n++, e) != 0)
+        const Eider__V1__Split *files = i < spec->n_whole_splits ? spec->whole_splits[i] : NULL;
+        if (bind_table(t, spec->whole_tables[i], files, e) != 0)
             return -1;
     }
     return 0;
+}
+
+/* After a failure: true if tables in memory lacked columns, and have them now or are files. */
+static bool bind_missed(struct task *t, struct ei_error *e) {
+    bool any = false;
+    for (struct bound_table *b = t->tables; b < t->tables + t->table_count; b++) {
+        if (!ei_hot_missed(b->hot))
+            continue;
+        if (stopped(t, e) || bind_rows(t, b, e) != 0)
+            return false;
+        any = true;
+    }
+    return any;
+}
+
+static void count_table(const struct bound_table *b, Eider__V1__TaskStats *stats) {
+    struct ei_duck_table_counts counts = {0};
+    if (b->cached != NULL) {
+        counts.rows = ei_cache_lease_rows(b->cached);
+        stats->memory_rows += counts.rows;
+    } else if (b->is_hot) {
+        ei_hot_count(b->hot, stats);
+    } else if (b->files != NULL) {
+        ei_duck_table_counts(b->files, &counts);
+    }
+    stats->rows_in += counts.rows;
+    stats->bytes_in += counts.bytes;
+    stats->malformed_lines += counts.malformed_lines;
 }
 
 static int bind_inputs(struct task *t, struct ei_error *e) {
@@ -181,22 +234,30 @@ static uint64_t sink_memory(const struct engine *engine) {
 
 /* Rather than rows of it that are kept in memory. */
 static bool reads_parquet(const struct task *t) {
+    for (const struct bound_table *b = t->tables; b < t->tables + t->table_count; b++)
+        if (b->files != NULL && b->input->kind == EIDER__V1__SOURCE_KIND__SOURCE_PARQUET)
+            return true;
+    return false;
+}
+
+static const char *choose_text(struct task *t) {
+    Eider__V1__TaskStats size = EIDER__V1__TASK_STATS__INIT;
     const Eider__V1__StageSpec *spec = t->m->spec;
-    bool found = false;
-    for (size_t i = 0; i < spec->n_tables + spec->n_whole_tables; i++) {
-        const Eider__V1__TableInput *in =
-            i < spec->n_tables ? spec->tables[i] : spec->whole_tables[i - spec->n_tables];
-        found =
-            found || (t->tables[i] != NULL && in->kind == EIDER__V1__SOURCE_KIND__SOURCE_PARQUET);
-    }
-    return found;
+    /* Our readers of lines are read once: they count what is malformed. */
+    if (t->table_count != 1 || !is_repeatable(spec) ||
+        t->tables[0].input->kind > EIDER__V1__SOURCE_KIND__SOURCE_JSON)
+        return spec->sql;
+    count_table(&t->tables[0], &size);
+    uint64_t rows = size.rows_in > 0 ? size.rows_in : size.bytes_in / TEXT_ROW_BYTES;
+    t->run->stats.ungrouped = ei_reduce_is_futile(t->engine, t->connection, t->m, rows);
+    return t->run->stats.ungrouped ? spec->ungrouped_sql : spec->sql;
 }
 
 /* DuckDB 1.5 loses a column when it optimises GROUP BY over an ANTI and a SEMI join. It says so
  * before there is any row, and only then it is asked to run the statement as it stands. */
 static int write_exchange(struct task *t, const struct ei_sink_options *o,
                           struct ei_sink_result *result, struct ei_error *e) {
-    const char *sql = t->m->spec->sql;
+    const char *sql = choose_text(t);
     int rc = ei_duck_write_exchange(t->connection, sql, o, result, e);
     if (rc == 0 || strstr(e->text, "Failed to bind column reference") == NULL ||
         ei_duck_run(t->connection, "PRAGMA disable_optimizer", e) != 0)
@@ -257,20 +318,18 @@ static int check_exchanges(struct task *t, struct ei_error *e) {
 
 /* Which input, if any, made the statement fail; and the user's names in DuckDB's words. */
 static void explain(struct task *t, struct ei_error *e) {
-    const Eider__V1__StageSpec *spec = t->m->spec;
     if (check_exchanges(t, e) != 0)
         return;
-    for (size_t i = 0; i < spec->n_tables + spec->n_whole_tables; i++) {
-        if (t->tables[i])
-            ei_duck_table_explain(t->tables[i], e);
+    for (size_t i = 0; i < t->table_count; i++) {
+        if (t->tables[i].files)
+            ei_duck_table_explain(t->tables[i].files, e);
     }
 }
 
 /* A file that was cut or replaced meanwhile: neither the rows nor DuckDB's error mean anything. */
 static int check_tables(const struct task *t, struct ei_error *e) {
-    size_t n = t->m->spec->n_tables + t->m->spec->n_whole_tables;
-    for (size_t i = 0; i < n; i++)
-        if (t->tables[i] != NULL && ei_duck_table_check(t->tables[i], e) != 0)
+    for (size_t i = 0; i < t->table_count; i++)
+        if (t->tables[i].files != NULL && ei_duck_table_check(t->tables[i].files, e) != 0)
             return -1;
     return 0;
 }
@@ -288,17 +347,10 @@ static void add_warnings(struct run *r, const struct ei_duck_table *table) {
 static void count_inputs(struct task *t) {
     const Eider__V1__StageSpec *spec = t->m->spec;
     Eider__V1__TaskStats *stats = &t->run->stats;
-    for (size_t i = 0; i < spec->n_tables + spec->n_whole_tables; i++) {
-        struct ei_duck_table_counts counts = {0};
-        if (t->leases[i])
-            stats->rows_in += ei_cache_lease_rows(t->leases[i]);
-        if (!t->tables[i])
-            continue;
-        ei_duck_table_counts(t->tables[i], &counts);
-        stats->rows_in += counts.rows;
-        stats->bytes_in += counts.bytes;
-        stats->malformed_lines += counts.malformed_lines;
-        add_warnings(t->run, t->tables[i]);
+    for (size_t i = 0; i < t->table_count; i++) {
+        count_table(&t->tables[i], stats);
+        if (t->tables[i].files)
+            add_warnings(t->run, t->tables[i].files);
     }
     for (size_t i = 0; i < spec->n_exchanges; i++) {
         uint64_t rows = 0, bytes = 0;
@@ -323,15 +375,16 @@ static void set_connection(struct run *r, duckdb_connection c) {
     uv_mutex_unlock(&r->lock);
 }
 
-static void close_inputs(struct task *t) {
+static void close_inputs(struct task *t, uint64_t cpu_us) {
     const Eider__V1__StageSpec *spec = t->m->spec;
     for (size_t i = 0; i < spec->n_exchanges; i++) {
         ei_duck_source_close(t->exchanges[i].source);
         free(t->exchanges[i].parts);
     }
-    for (size_t i = 0; i < spec->n_tables + spec->n_whole_tables; i++) {
-        ei_duck_table_close(t->tables[i]);
-        ei_cache_leave(t->engine->cache, t->connection, t->leases[i]);
+    for (size_t i = 0; i < t->table_count; i++) {
+        ei_duck_table_close(t->tables[i].files);
+        ei_cache_leave(t->engine->cache, t->connection, t->tables[i].cached);
+        ei_hot_leave(t->tables[i].hot, cpu_us);
     }
 }
 
@@ -342,7 +395,8 @@ static uint64_t database_limit(uint64_t memory_bytes) {
 
 static int open_database(uint64_t memory_bytes, const char *spill_directory, bool two_threads,
                          struct ei_duck_engine **out, struct ei_error *e) {
-    static const ei_duck_register_fn registrations[] = {ei_duck_register_sources};
+    static const ei_duck_register_fn registrations[] = {ei_duck_register_sources,
+                                                        ei_duck_register_packed};
     struct ei_duck_engine_options o = {
         .memory_limit_bytes = database_limit(memory_bytes),
         .temp_directory = spill_directory,
@@ -384,11 +438,14 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
         return -1;
     set_connection(t->run, t->connection);
     int rc = bind_inputs(t, e);
+    uint64_t cpu_us = thread_cpu_us();
     if (rc == 0 && stopped(t, e)) {
         rc = -1;
     } else if (rc == 0) {
         rc = t->m->spec->files != NULL ? ei_task_write_files(t->run, t->connection, e)
                                        : write_output(t, e);
+        while (rc != 0 && bind_missed(t, e))
+            rc = write_output(t, e);
         if (rc != 0)
             explain(t, e);
         if (check_tables(t, e) != 0 || (rc == 0 && check_exchanges(t, e) != 0))
@@ -397,7 +454,7 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     /* An interrupt must not hit the statements that clean up. */
     set_connection(t->run, NULL);
     count_inputs(t);
-    close_inputs(t);
+    close_inputs(t, rc == 0 ? thread_cpu_us() - cpu_us : 0);
     duckdb_disconnect(&t->connection);
     ei_duck_engine_close(t->own);
     return rc;
@@ -410,14 +467,12 @@ void ei_task_execute(struct engine *engine, struct run *r) {
     uint64_t cpu_us = thread_cpu_us(), starved_us = ei_thread_starved_us();
     t.exchanges = ei_calloc(spec->n_exchanges + 1, sizeof *t.exchanges);
     t.tables = ei_calloc(spec->n_tables + spec->n_whole_tables + 1, sizeof *t.tables);
-    t.leases = ei_calloc(spec->n_tables + spec->n_whole_tables + 1, sizeof *t.leases);
     if (run_on_connection(&t, &r->error) == 0)
         r->error.code = EI_OK;
     else if (atomic_load(&r->stop))
         ei_fail(&r->error, EI_CANCELLED, "the task was stopped");
     free(t.exchanges);
     free(t.tables);
-    free(t.leases);
     r->stats.wall_us = (uint64_t)(ei_now_us() - began_us);
     r->stats.cpu_us = thread_cpu_us() - cpu_us;
     r->stats.starved_us = ei_thread_starved_us() - starved_us;

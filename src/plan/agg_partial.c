@@ -178,6 +178,8 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
     first.rows = keys == 0 ? 1 : b->base.rows / 8 + 1;
     const char *input = NULL;
     status = ei_plan_aggregate_send(ctx, b, a, &first, out, &input);
+    if (status == EI_PLAN_OK)
+        ei_plan_offer_ungrouped(ctx, b, keys);
     ei_plan_frag_release(&first);
     return status != EI_PLAN_OK ? status : ei_plan_aggregate_finish(ctx, b, a, input, out);
 }
@@ -218,6 +220,8 @@ static int send_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct 
     uint32_t key = 0;
     int status = ei_plan_close(ctx, &values, EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH, &key, 1,
                                partitions, input);
+    if (status == EI_PLAN_OK)
+        ei_plan_offer_ungrouped(ctx, b, 1);
     ei_plan_frag_release(&values);
     return status;
 }

@@ -99,7 +99,8 @@ int ei_plan_aggregate_raw(struct ei_plan_ctx *ctx, struct ei_plan_block *b, stru
     }
     if (ei_tree_len(list) == 0)
         (void)ei_plan_add_item(ctx, list, ei_tree_int(1), "one");
-    if (ignores_repeats(a) && has_repeats(ctx, b, a)) {
+    bool distinct = ignores_repeats(a) && has_repeats(ctx, b, a);
+    if (distinct) {
         struct json_object *modifier = ei_tree_modifier("DISTINCT_MODIFIER");
         ei_tree_set(modifier, "distinct_on_targets", json_object_new_array());
         json_object_array_add(ei_tree_get(first.tree, "modifiers"), modifier);
@@ -109,6 +110,8 @@ int ei_plan_aggregate_raw(struct ei_plan_ctx *ctx, struct ei_plan_block *b, stru
     }
     const char *input = NULL;
     int status = ei_plan_aggregate_send(ctx, b, a, &first, out, &input);
+    if (status == EI_PLAN_OK && distinct)
+        ei_plan_offer_ungrouped(ctx, b, ei_tree_len(list));
     ei_plan_frag_release(&first);
     return status != EI_PLAN_OK ? status : ei_plan_aggregate_finish(ctx, b, a, input, out);
 }

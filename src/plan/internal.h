@@ -477,4 +477,8 @@ int ei_plan_name_parameters(struct ei_plan_ctx *ctx, struct json_object *tree);
 /* ---- explain.c ---- */
 char *ei_plan_explain(const Eider__V1__JobSpec *job, const struct ei_plan_ctx *ctx);
 
+/* ---- ungrouped.c ---- */
+/* Of the last stage, which groups the block's rows by its first `keys` columns. */
+void ei_plan_offer_ungrouped(struct ei_plan_ctx *ctx, const struct ei_plan_block *b, size_t keys);
+
 #endif

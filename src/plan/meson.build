@@ -40,6 +40,7 @@ plan_lib = static_library('ei_plan',
   'totals.c',
   'tree.c',
   'twins.c',
+  'ungrouped.c',
   'unit.c',
 'window.c', 'written.c',
   include_directories: inc, dependencies: [base_dep, wire_dep, json_c_dep])

@@ -165,6 +165,7 @@ static uint8_t *essence(const Eider__V1__StageSpec *spec, size_t *size) {
     bytes = NULL;
     if (names_of(s, &n) && !any_mistakable(s, &n)) {
         set(&s->sql, numbered(s->sql, &n));
+        set(&s->ungrouped_sql, ei_strdup(""));
         set(&s->name, ei_strdup(""));
         for (size_t i = 0; i < n.count; i++)
             set(n.items[i], ei_strdup(""));

@@ -26,6 +26,8 @@ static void append(Eider__V1__Split *a, Eider__V1__Split *b) {
     for (size_t i = 0; i < b->n_slices; i++) {
         Eider__V1__FileSlice *last = a->n_slices > 0 ? a->slices[a->n_slices - 1] : NULL;
         if (last != NULL && follows(last, b->slices[i])) {
+            last->cuts = ei_realloc(last->cuts, (last->n_cuts + 1) * sizeof *last->cuts);
+            last->cuts[last->n_cuts++] = last->end;
             last->end = b->slices[i]->end;
             last->bytes += b->slices[i]->bytes;
             eider__v1__file_slice__free_unpacked(b->slices[i], NULL);

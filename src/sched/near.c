@@ -18,6 +18,8 @@ void ei_sc_near_init(struct ei_sched *s, struct ei_sc_stage *st,
     st->near_until_us = INT64_MIN;
     st->near_wait_us =
         (int64_t)(spec->near_wait_us > 0 ? spec->near_wait_us : s->config.near_wait_us);
+    if (spec->near_wait_us == EI_SCHED_NO_WAIT)
+        st->near_wait_us = 0;
     if (spec->gang || (spec->near == NULL && !st->near_inputs))
         return;
     st->near = ei_calloc(st->tasks, sizeof *st->near);

@@ -112,7 +112,8 @@ struct ei_sched_stage {
      * of them where most of it lies. Waited is for a host of the caller's, and for much input. */
     const char *const *near;
     bool near_inputs;
-    uint64_t near_wait_us; /* how long it waits for them; 0 = as configured */
+    uint64_t near_wait_us; /* how long it waits for them; 0 = as configured, or: */
+#define EI_SCHED_NO_WAIT UINT64_MAX
     /* What its tasks are depends on what its inputs turn out to be: when they are complete the
      * first time STAGE_READY asks for it, and it waits for STAGE_SIZED. */
     bool sized_late;

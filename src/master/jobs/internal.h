@@ -128,7 +128,8 @@ void ei_tasks_reconcile(struct ei_master *m, struct ei_peer *p, const Eider__V1_
 /* near.c */
 /* The worker that each task of the stage prefers, NULL = any; NULL if none prefers one. The names
  * are borrowed from peers, the array is the caller's. */
-const char **ei_near_hosts(const struct ei_master *m, const struct ei_job *job, uint32_t stage);
+const char **ei_near_hosts(const struct ei_master *m, const struct ei_job *job, uint32_t stage,
+                           uint64_t *wait_us);
 
 /* disk.c: quotas of bytes on disks */
 int ei_disk_may(struct ei_master *m, const struct ei_job *job, struct ei_error *e);

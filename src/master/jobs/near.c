@@ -1,5 +1,5 @@
 /* Where the tasks of a stage like to run: where their split lies, where the job was told, or where
- * the rows of a table in memory (CACHE TABLE) have been before. */
+ * its rows were read before, and may still be in memory. */
 #include "master/jobs/internal.h"
 
 #include "base/hash.h"
@@ -48,14 +48,9 @@ static const char **wished(const struct ei_master *m, const struct ei_job *job, 
 
 /* ---- tables in memory ---- */
 
-struct place {
-    const struct ei_peer *peer;
-    uint64_t hash;
-    uint32_t tasks; /* that it has been given */
-};
-
 static int by_name(const void *a, const void *b) {
-    return strcmp(((const struct place *)a)->peer->name, ((const struct place *)b)->peer->name);
+    return strcmp((*(const struct ei_peer *const *)a)->name,
+                  (*(const struct ei_peer *const *)b)->name);
 }
 
 static const Eider__V1__TableInput *split_table(const Eider__V1__StageSpec *s) {
@@ -65,56 +60,42 @@ static const Eider__V1__TableInput *split_table(const Eider__V1__StageSpec *s) {
     return NULL;
 }
 
-static uint64_t hash_of(const Eider__V1__Split *s) {
-    const Eider__V1__FileSlice *first = s->n_slices == 0 ? NULL : s->slices[0];
-    return first == NULL ? 0
-                         : ei_mix64(ei_hash_bytes(first->path, strlen(first->path)) + first->begin);
-}
-
-/* The worker that the split and the worker's name agree on best, among those with room: the same
- * one each time, as long as the workers are the same, and no worker gets more than its part. */
-static struct place *place_of(struct place *places, size_t n, uint64_t hash, size_t tasks,
-                              uint64_t cores) {
-    struct place *best = NULL;
-    uint64_t most = 0;
-    for (size_t i = 0; i < n; i++) {
-        uint64_t own = ei_mix64(hash ^ places[i].hash);
-        uint64_t part = (tasks * places[i].peer->cores + cores - 1) / cores;
-        if (places[i].tasks < part && (best == NULL || own > most)) {
-            best = &places[i];
-            most = own;
-        }
-    }
-    return best;
-}
-
-/* By task, the worker where its split of a table in memory may be; NULL = no such table. */
-static const char **cached(const struct ei_master *m, const Eider__V1__StageSpec *s) {
-    const Eider__V1__TableInput *table = s->n_splits == 0 ? NULL : split_table(s);
-    if (table == NULL || table->cache[0] == '\0' || ei_nodes_count(m) < 2)
-        return NULL;
+/* Each worker has one stretch of the table, as long as its part of the cores: the same rows however
+ * many tasks a plan cuts it into. Where the first stretch lies follows from the table. */
+static const char **as_before(const struct ei_master *m, const Eider__V1__StageSpec *s) {
     size_t count = ei_nodes_count(m);
-    struct place *places = ei_calloc(count, sizeof *places);
+    const struct ei_peer **workers = ei_calloc(count, sizeof(struct ei_peer *));
     const char **near = ei_calloc(s->n_splits, sizeof *near);
+    const char *path = s->splits[0]->slices[0]->path;
     uint64_t cores = 0;
     for (size_t i = 0; i < count; i++) {
-        const struct ei_peer *p = ei_node_at(m, i);
-        places[i] = (struct place){.peer = p, .hash = ei_hash_bytes(p->name, strlen(p->name))};
-        cores += p->cores;
+        workers[i] = ei_node_at(m, i);
+        cores += workers[i]->cores;
     }
-    qsort(places, count, sizeof *places, by_name);
-    for (size_t t = 0; t < s->n_splits; t++) {
-        struct place *p = place_of(places, count, hash_of(s->splits[t]), s->n_splits, cores);
-        if (p == NULL)
-            continue;
-        p->tasks++;
-        near[t] = p->peer->name;
+    qsort(workers, count, sizeof(struct ei_peer *), by_name);
+    size_t at = ei_hash_bytes(path, strlen(path)) % count;
+    for (uint64_t t = 0, passed = 0; cores > 0 && t < s->n_splits; t++) {
+        for (; passed + workers[at]->cores <= t * cores / s->n_splits; at = (at + 1) % count)
+            passed += workers[at]->cores;
+        near[t] = workers[at]->name;
     }
-    free(places);
+    free(workers);
     return near;
 }
 
-const char **ei_near_hosts(const struct ei_master *m, const struct ei_job *job, uint32_t stage) {
+const char **ei_near_hosts(const struct ei_master *m, const struct ei_job *job, uint32_t stage,
+                           uint64_t *wait_us) {
+    const Eider__V1__StageSpec *s = job->spec->stages[stage];
+    const Eider__V1__TableInput *table = s->n_splits == 0 ? NULL : split_table(s);
     const char **near = wished(m, job, stage);
-    return near != NULL ? near : cached(m, job->spec->stages[stage]);
+    *wait_us = job->spec->near_wait_ms * 1000;
+    if (near != NULL || table == NULL || s->splits[0]->n_slices == 0 || ei_nodes_count(m) < 2 ||
+        s->n_splits != job->stages[stage].task_count)
+        return near;
+    if (table->cache[0] != '\0')
+        return as_before(m, s);
+    if (job->spec->pack)
+        return NULL;
+    *wait_us = EI_SCHED_NO_WAIT; /* hot columns are not worth an idle core */
+    return as_before(m, s);
 }

@@ -70,14 +70,15 @@ static void fill_stages(const struct ei_master *m, const struct ei_job *job, str
     for (uint32_t i = 0; i < job->stage_count; i++) {
         const Eider__V1__StageSpec *from = spec->stages[i];
         const Eider__V1__Command *c = from->command;
-        o->near[i] = ei_near_hosts(m, job, i);
+        uint64_t near_wait_us;
+        o->near[i] = ei_near_hosts(m, job, i, &near_wait_us);
         o->stages[i] = (struct ei_sched_stage){
             .tasks = job->stages[i].task_count,
             .inputs = job->stages[i].inputs,
             .input_count = job->stages[i].input_count,
             .expected_us = from->native_noop ? 1 : 0,
             .near = o->near[i],
-            .near_wait_us = spec->near_wait_ms * 1000,
+            .near_wait_us = near_wait_us,
             .gang = spec->gang,
             .pack = spec->pack,
             .near_inputs = job->stages[i].task_count == 1,

@@ -77,6 +77,16 @@ static void put_skew(struct ei_local_rows *out, const Eider__V1__StageProgress *
 
 static void put_decisions(struct ei_local_rows *out, const Eider__V1__StageProgress *s) {
     struct ei_buf line = {0};
+    if (s->memory_rows > 0) {
+        ei_buf_printf(&line, "  kept: %" PRIu64 " rows came from memory instead of files",
+                      s->memory_rows);
+        put_row(out, &line);
+    }
+    if (s->ungrouped_tasks > 0) {
+        ei_buf_printf(&line, "  chosen: %u of %u tasks sent their rows ungrouped: few are alike",
+                      s->ungrouped_tasks, s->tasks);
+        put_row(out, &line);
+    }
     for (size_t i = 0; i < s->n_decisions; i++) {
         ei_buf_printf(&line, "  chosen: %s", s->decisions[i]);
         put_row(out, &line);
