@@ -46,6 +46,7 @@ static int open_database(const struct ei_duck_engine_options *o, duckdb_database
         {"allow_community_extensions", "false"},
         /* DuckDB 1.5 crashes while it plans an ASOF join of few rows as a loop. */
         {"asof_loop_join_threshold", "0"},
+        {"disable_database_invalidation", o->keeps_nothing ? "true" : NULL},
     };
     duckdb_config config = NULL;
     if (duckdb_create_config(&config) == DuckDBError)

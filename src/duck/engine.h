@@ -19,6 +19,8 @@ struct ei_duck_engine_options {
     size_t registration_count;
     bool two_threads; /* statements are cut for two threads; the caller's own does the work of both
                        */
+    /* It has no rows to protect: an internal error ends one statement, not all that follow. */
+    bool keeps_nothing;
 };
 
 struct ei_duck_engine;

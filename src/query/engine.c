@@ -92,8 +92,8 @@ int ei_host_connect(const struct ei_query_host *h, duckdb_connection *out, struc
 
 int ei_host_duck_open(struct ei_query_host *h, struct ei_error *e) {
     char *temp = ei_path_join(h->data_dir, "duckdb");
-    struct ei_duck_engine_options o = {.memory_limit_bytes = EI_HOST_MEMORY_BYTES,
-                                       .temp_directory = temp};
+    struct ei_duck_engine_options o = {
+        .memory_limit_bytes = EI_HOST_MEMORY_BYTES, .temp_directory = temp, .keeps_nothing = true};
     h->memo = ei_memo_create(EI_HOST_MEMO_BYTES);
     int rc = ei_duck_load(e);
     if (rc == 0)

@@ -122,6 +122,12 @@ def test_a_known_plan_is_of_the_same_tables_session_and_moment():
         assert CLUSTER.csv(f"SELECT {moment}") != first, moment
 
 
+def test_an_internal_error_of_duckdb_is_not_remembered():
+    tree = """replace(json_serialize_sql('SELECT a AND b'), '"children":[', '"children":[null,')"""
+    CLUSTER.error(f"FROM query(json_deserialize_sql({tree}))")
+    assert CLUSTER.csv("SELECT 4711 AS a")[1] == [("4711",)]
+
+
 def test_a_split_of_a_files_end_and_a_whole_file_keeps_their_order():
     for name, rows in (("order-a.parquet", "0, 900000"), ("order-b.parquet", "900000, 901000")):
         made(name, f"SELECT i, md5(i::TEXT) AS t FROM range({rows}) t(i)")
