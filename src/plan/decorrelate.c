@@ -139,7 +139,7 @@ struct finding {
 
 /* `others`: what may give something else than NULL for NULL. */
 static bool find(void *arg, struct json_object *node) {
-    static const char *const STRICT[] = {"+", "-", "*", "/", "round", "abs"};
+    static const char *const STRICT[] = {"+", "-", "*", "/", "round", "abs", "eider_divide"};
     struct finding *f = arg;
     const char *class = ei_tree_str(node, "class"), *name = ei_tree_str(node, "function_name");
     if (ei_tree_is_window(node))
@@ -156,7 +156,7 @@ static bool find(void *arg, struct json_object *node) {
         f->counts += strstr(name, "count") != NULL ? 1 : 0;
         bool known = strcmp(name, "sum") == 0 || strcmp(name, "avg") == 0 ||
                      strcmp(name, "min") == 0 || strcmp(name, "max") == 0;
-        f->others += known ? 0 : 1;
+        f->others += known || strcmp(name, "count") == 0 || strcmp(name, "count_star") == 0 ? 0 : 1;
         return false;
     }
     for (size_t i = 0; i < EI_ARRAY_LEN(STRICT); i++)
@@ -368,7 +368,7 @@ static bool remove_scalar(struct removing *r, struct json_object *subquery, bool
     bool count = ei_tree_is_function(value) && f.aggregates == 1 && f.counts == 1 &&
                  strncmp(ei_tree_str(value, "function_name"), "count", 5) == 0 &&
                  strncmp(ei_tree_str(value, "function_name"), "count_if", 8) != 0;
-    bool null = f.aggregates > 0 && f.others == 0 && f.windows == 0 && f.counts == 0;
+    bool null = f.aggregates > f.counts && f.others == 0 && f.windows == 0; /* sum(x) / count(x) */
     struct sides s = sides_of(r, value);
     if ((!count && !null) || s.outer || s.other || !split_where(r, query, true, conditions) ||
         ei_tree_len(conditions) == 0)
@@ -392,6 +392,8 @@ static bool remove_scalar(struct removing *r, struct json_object *subquery, bool
 static struct json_object *scalar_in(struct ei_plan_ctx *ctx, struct json_object *e, size_t depth) {
     if (ei_tree_is_subquery(e))
         return depth > 0 && ei_tree_is(e, "subquery_type", "SCALAR") ? e : NULL;
+    if (depth > 0 && ei_tree_is(e, "class", "CAST"))
+        return scalar_in(ctx, ei_tree_get(e, "child"), depth + 1);
     struct json_object *sides[2] = {ei_tree_get(e, "left"), ei_tree_get(e, "right")};
     struct json_object *children = ei_tree_get(e, "children"), *found = NULL;
     bool comparison = depth == 0 && ei_tree_is(e, "class", "COMPARISON") &&

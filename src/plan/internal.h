@@ -477,6 +477,12 @@ int ei_plan_name_parameters(struct ei_plan_ctx *ctx, struct json_object *tree);
 /* ---- explain.c ---- */
 char *ei_plan_explain(const Eider__V1__JobSpec *job, const struct ei_plan_ctx *ctx);
 
+/* ---- spell.c, fold.c ---- */
+bool ei_plan_spell(struct ei_plan_ctx *ctx,
+                   struct json_object *tree); /* false: the tree is spoilt */
+/* The same query with fewer subqueries, which belongs to the context; or NULL. */
+struct json_object *ei_plan_fold(struct ei_plan_ctx *ctx, struct json_object *tree);
+
 /* ---- ungrouped.c ---- */
 /* Of the last stage, which groups the block's rows by its first `keys` columns. */
 void ei_plan_offer_ungrouped(struct ei_plan_ctx *ctx, const struct ei_plan_block *b, size_t keys);

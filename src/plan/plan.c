@@ -128,6 +128,23 @@ static void reason_without_splits(struct ei_plan_ctx *ctx) {
                                                    : "its tables are too small to split");
 }
 
+static int plan_root(struct planning *p, struct json_object *tree) {
+    struct ei_plan_ctx *ctx = &p->ctx;
+    ctx->root = tree;
+    struct ei_plan_frag frag;
+    int status = ei_plan_node(ctx, tree, &frag);
+    if (status == EI_PLAN_OK && frag.spread == EI_PLAN_SINGLE && ctx->stage_count == 0)
+        status = ctx->reason[0] != '\0'
+                     ? EI_PLAN_WHOLE
+                     : ei_plan_whole(ctx, "none of its tables can be split where it stands");
+    if (status == EI_PLAN_OK)
+        status = close_result(p, &frag);
+    if (status == EI_PLAN_OK)
+        ei_plan_alternatives(ctx);
+    ei_plan_frag_release(&frag);
+    return status;
+}
+
 static int plan_split(struct planning *p) {
     struct ei_plan_ctx *ctx = &p->ctx;
     if (ei_tree_depth(p->node) > DEPTH_MAX)
@@ -149,19 +166,16 @@ static int plan_split(struct planning *p) {
     if (status != EI_PLAN_OK)
         return status;
     ei_plan_separate(ctx, tree);
-    ctx->root = tree;
-    struct ei_plan_frag frag;
-    status = ei_plan_node(ctx, tree, &frag);
-    if (status == EI_PLAN_OK && frag.spread == EI_PLAN_SINGLE && ctx->stage_count == 0)
-        status = ctx->reason[0] != '\0'
-                     ? EI_PLAN_WHOLE
-                     : ei_plan_whole(ctx, "none of its tables can be split where it stands");
-    if (status == EI_PLAN_OK)
-        status = close_result(p, &frag);
-    if (status == EI_PLAN_OK)
-        ei_plan_alternatives(ctx);
-    ei_plan_frag_release(&frag);
-    return status;
+    struct json_object *folded = ei_plan_fold(ctx, tree);
+    size_t shared = ctx->stage_count;
+    status = folded == NULL ? EI_PLAN_WHOLE : plan_root(p, folded);
+    if (status != EI_PLAN_WHOLE)
+        return status;
+    if (folded != NULL) { /* one large block may have a form that its parts have not */
+        ei_plan_ctx_drop(ctx, shared);
+        ctx->reason[0] = '\0';
+    }
+    return plan_root(p, tree);
 }
 
 static int plan_whole(struct planning *p) {

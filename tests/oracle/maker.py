@@ -410,6 +410,11 @@ class Maker:
             keys = unique * 2 + OTHER_KEYS.get(text, [])
             if unique and self.chance(0.06):  # some of its files are empty then, or all
                 text = f"(SELECT * FROM {text} WHERE {unique[0]} {self.any(('<', '>'))} {self.any((-1, 0, 20, 150, 100000))})"
+            elif unique and self.chance(0.1):  # as a view or a DataFrame has it
+                kind = self.any(("JOIN", "LEFT JOIN", "SEMI JOIN", "ANTI JOIN"))
+                join = self.any(("", f" {kind} (SELECT id AS z FROM small WHERE g > 1) b ON z = a.{self.any(keys)}"))
+                where = self.any(("", " WHERE " + self.predicate({f"a.{c}": k for c, k in kinds.items()}, 0)))
+                text = f"(SELECT {', '.join('a.' + c for c in kinds)} FROM {text} a{join}{where})"
         return f"{text} {alias}", Scope(alias, kinds, keys, unique)
 
     def from_clause(self, depth, query):

@@ -82,3 +82,9 @@ SELECT * FROM (SELECT id, k, g FROM ev) ORDER BY id % 7, -id LIMIT 5;
 SELECT count(*) AS n FROM ev WHERE 'b' BETWEEN (left(s, 0) COLLATE NOCASE) AND 'C' || s;
 SELECT count(*) AS n, max(first) AS m FROM ev ev(first);
 SELECT 1e1000, -1e1000, count(*) FROM ev WHERE id < 1e1000;
+-- subqueries that are folded into their block keep their meaning
+SELECT count(*) AS n, sum(a.k) AS s FROM (SELECT id AS k, k AS id FROM ev) a JOIN (SELECT id FROM other) ev ON ev.id = a.id;
+SELECT count(*) AS n, count(b.id) AS m FROM (FROM ev WHERE g > 1) a FULL JOIN (FROM other WHERE g < 3) b ON a.id = b.id;
+SELECT struct_pack(x) AS p FROM (SELECT id AS x FROM ev WHERE id < 5) a JOIN (FROM other) b ON x = b.id;
+SELECT count(*) AS n FROM (SELECT id, g FROM ev WHERE g > 0) a JOIN (SELECT id FROM other) b ON a.id = b.id AND ln(a.g) > 1;
+SELECT count(*) AS n FROM ev a WHERE a.k < CAST((SELECT sum(b.g) / count(*) FROM other b WHERE b.id = a.id) AS INTEGER);
