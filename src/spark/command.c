@@ -12,6 +12,7 @@ enum { SQL = 10, CATALOG = 200 };
 /* db.table, as it is written. */
 static int name(struct ei_lex *l, const char **out) {
     const char *from = l->start, *end;
+    *out = "";
     do {
         if (l->kind != EI_LEX_NAME)
             return ei_lex_fail(l);

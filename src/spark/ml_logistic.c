@@ -34,7 +34,7 @@ static const char *margins(struct ei_ml *m, const char *x, const double *w, size
     for (size_t v = 0; v < vectors; v++)
         ei_buf_printf(&b, "%slist_inner_product(%s, %s) + " EI_ML_REAL, v == 0 ? "" : ", ", x,
                       ei_ml_list(m->r, w + v * side + 1, side - 1), w[v * side]);
-    const char *list = ei_spark_text(m->r, "[%s]", b.data);
+    const char *list = ei_spark_text(m->r, "[%s]", b.len > 0 ? b.data : "");
     ei_buf_release(&b);
     return list;
 }

@@ -108,7 +108,7 @@ static const char *kind_of(const struct ei_master *m, const struct ei_state_sett
 
 static void open_one(struct ei_json *j, const char *hash, const char *kind, int64_t ends_s) {
     char id[ID_DIGITS + 1];
-    (void)snprintf(id, sizeof id, "%s", hash);
+    (void)snprintf(id, sizeof id, "%.*s", ID_DIGITS, hash);
     ei_json_open(j, NULL, '{');
     ei_json_text(j, "id", id);
     ei_json_text(j, "kind", kind);
