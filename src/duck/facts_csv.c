@@ -44,6 +44,7 @@ static const char *const SPLIT_OPTIONS[] = {"all_varchar",
                                             "quote",
                                             "sample_size",
                                             "sep",
+                                            "skip",
                                             "thousands",
                                             "timestampformat",
                                             "timestamp_format",
@@ -619,7 +620,9 @@ int ei_facts_csv(struct ei_facts *f, struct ei_error *e) {
     if (rc == 0) {
         ei_facts_set_columns(f, &seen.columns);
         ei_facts_estimate_rows(f);
-        if (ei_facts_other_option(f, SPLIT_OPTIONS) != NULL && !f->trimmed)
+        const char *skip = ei_facts_option(f, "skip");
+        bool skips = skip != NULL && strcmp(skip, "0") != 0;
+        if ((ei_facts_other_option(f, SPLIT_OPTIONS) != NULL || skips) && !f->trimmed)
             ei_facts_whole(f, "read_csv", NULL);
         else
             rc = divide(f, &seen, e);

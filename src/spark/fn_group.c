@@ -36,6 +36,8 @@ static int sum_or_mean(struct ei_spark_reader *r, const struct ei_spark_function
     struct ei_spark_type t = ei_spark_type_read(r->a, args[0].type);
     bool mean = strstr(f->name, "sum") == NULL, attempt = strncmp(f->name, "try", 3) == 0;
     const char *word = out->distinct ? "DISTINCT " : "";
+    if (args[0].narrow_of == args[0].sql) /* a sum has 38 digits anyway */
+        args[0].sql = args[0].narrow;
     if (mean && t.kind == EI_SPARK_DECIMAL) {
         unsigned scale = EI_MIN(t.scale + 4u, 38u);
         out->type = ei_spark_text(r, "DECIMAL(%d,%u)", EI_MIN(t.precision + 4, 38), scale);
@@ -53,7 +55,8 @@ static int sum_or_mean(struct ei_spark_reader *r, const struct ei_spark_function
         out->type = ei_spark_text(r, "DECIMAL(%d,%u)", EI_MIN(t.precision + 10, 38), t.scale);
     const char *call = ei_spark_text(r, "%s(%s%s)\1", mean ? "avg" : "sum", word, args[0].sql);
     if (t.kind == EI_SPARK_DECIMAL && t.precision > 28) /* DuckDB goes on beyond 38 digits */
-        call = ei_spark_text(r, "CAST(%s AS VARCHAR)", call);
+        call = ei_spark_text(r, attempt ? "CAST(%s AS VARCHAR)" : "(%s * CAST(1 AS DECIMAL(38,0)))",
+                             call);
     out->sql =
         strcmp(out->type, "DOUBLE") == 0
             ? call

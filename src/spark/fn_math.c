@@ -133,6 +133,13 @@ static int random_number(struct ei_spark_reader *r, const struct ei_spark_functi
 
 static int place_of_row(struct ei_spark_reader *r, const struct ei_spark_function *f,
                         struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
+    if (r->place == NULL && f->name[0] == 'm') { /* as of one partition */
+        out->sql =
+            ei_spark_text(r, "(row_number() OVER (%s) - 1)", r->order != NULL ? r->order : "");
+        out->window = out->generates = true;
+        out->nested = r->limited;
+        return 0;
+    }
     if (r->place == NULL)
         return ei_spark_fail(
             r->f, EI_SPARK_FAIL_UNSUPPORTED,
@@ -141,6 +148,13 @@ static int place_of_row(struct ei_spark_reader *r, const struct ei_spark_functio
                    ? ei_spark_text(r, "CAST(%s AS INTEGER)", r->part)
                    : ei_spark_text(r, "CAST(%s * 8589934592 + %s AS BIGINT)", r->part, r->place);
     return 0;
+}
+
+static int file_of_row(struct ei_spark_reader *r, const struct ei_spark_function *f,
+                       struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
+    return r->of_files ? 0
+                       : ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
+                                       "%s() must be asked for right behind spark.read", f->name);
 }
 
 #define NORM "sqrt(list_inner_product($1, $1))"
@@ -220,6 +234,8 @@ const struct ei_spark_function EI_SPARK_MATHS[] = {
     {"uuid", 0, 1, "x", "CAST(uuid() AS VARCHAR)", "uuid()", "VARCHAR", EI_FN_NEVER_NULL},
     {"spark_partition_id", 0, 0, "", NULL, "SPARK_PARTITION_ID()", "INTEGER", EI_FN_NEVER_NULL,
      NULL, place_of_row},
+    {"input_file_name", 0, 0, "", "('file://' || filename)", NULL, "VARCHAR", EI_FN_NEVER_NULL,
+     NULL, file_of_row},
     {"monotonically_increasing_id", 0, 0, "", NULL, NULL, "BIGINT", EI_FN_NEVER_NULL, NULL,
      place_of_row},
     {"bitmap_count", 1, 1, "b", "eider_bits($1)", NULL, "BIGINT", 0},

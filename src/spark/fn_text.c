@@ -14,7 +14,11 @@ static int like(struct ei_spark_reader *r, const struct ei_spark_function *f,
                 struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
     const char *word = f->name[0] == 'i' ? "ILIKE" : "LIKE";
     const char *escape = count > 2 ? args[2].sql : "'\\'";
-    out->sql = ei_spark_text(r, "(%s %s %s ESCAPE %s)", args[0].sql, word, args[1].sql, escape);
+    if (count == 2 && args[1].constant != NULL &&
+        strchr(args[1].constant, '\\') == NULL) /* far faster */
+        out->sql = ei_spark_text(r, "(%s %s %s)", args[0].sql, word, args[1].sql);
+    else
+        out->sql = ei_spark_text(r, "(%s %s %s ESCAPE %s)", args[0].sql, word, args[1].sql, escape);
     return 0;
 }
 

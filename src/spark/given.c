@@ -5,19 +5,43 @@
 #include <string.h>
 #include <strings.h>
 
-/* A csv file's text as this type; what cannot be read is NULL, unless the program wants an error.
- */
-static int from_text(struct ei_spark_reader *r, const struct ei_scan *s,
-                     const struct ei_spark_column *c, const char *type, const char **sql) {
+bool ei_spark_mode_is(const struct ei_scan *s, const char *mode) {
+    return s->mode != NULL && strcasecmp(s->mode, mode) == 0;
+}
+
+static int by_pattern(struct ei_spark_reader *r, const struct ei_scan *s,
+                      const struct ei_spark_value *text, const char *pattern, const char *type,
+                      const char **sql) {
+    struct ei_spark_value args[] = {*text,
+                                    {.sql = ei_spark_quoted(r, pattern),
+                                     .name = pattern,
+                                     .constant = pattern,
+                                     .type = "VARCHAR"}},
+                          out;
+    const char *name = ei_spark_text(r, "%sto_%s", ei_spark_mode_is(s, "FAILFAST") ? "" : "try_",
+                                     type[0] == 'D' ? "date" : "timestamp");
+    if (ei_spark_call(r, name, args, 2, false, &out) != 0)
+        return -1;
+    *sql = out.sql;
+    return 0;
+}
+
+int ei_spark_from_text(struct ei_spark_reader *r, const struct ei_scan *s,
+                       const struct ei_spark_column *c, const char *type, const char **sql) {
     enum ei_spark_kind k = ei_spark_type_read(r->a, type).kind;
     const struct ei_spark_value v = {.sql = c->sql, .name = c->name, .type = "VARCHAR"};
     if (k >= EI_SPARK_ARRAY || k == EI_SPARK_BINARY)
         return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
                              "The column `%s` of a csv file cannot be of the type %s", c->name,
                              type);
+    const char *pattern = k == EI_SPARK_DATE        ? s->date_format
+                          : k == EI_SPARK_TIMESTAMP ? s->time_format
+                                                    : NULL;
+    if (pattern != NULL)
+        return by_pattern(r, s, &v, pattern, type, sql);
     if (k == EI_SPARK_STRING)
         *sql = c->sql;
-    else if (s->mode != NULL && strcasecmp(s->mode, "FAILFAST") == 0)
+    else if (ei_spark_mode_is(s, "FAILFAST"))
         return ei_spark_cast(r, &v, type, false, sql);
     else if (k >= EI_SPARK_BYTE && k <= EI_SPARK_LONG) /* no 3.5, and no blanks */
         *sql =
@@ -61,10 +85,18 @@ static int one(struct ei_spark_reader *r, const struct ei_scan *s,
     if (source == NULL)
         out->sql = ei_spark_text(r, "CAST(NULL AS %s)", out->type);
     else if (s->format == EI_SCAN_CSV)
-        return from_text(r, s, source, out->type, &out->sql);
+        return ei_spark_from_text(r, s, source, out->type, &out->sql);
     else
         return from_typed(r, source, out->type, &out->sql);
     return 0;
+}
+
+static void drop_malformed(struct ei_spark_reader *r, const struct ei_spark_column *text,
+                           const struct ei_spark_column *value, struct ei_spark_relation *rel) {
+    const char *good =
+        text == NULL ? "false"
+                     : ei_spark_text(r, "(%s IS NULL OR %s IS NOT NULL)", text->sql, value->sql);
+    rel->where = rel->where == NULL ? good : ei_spark_text(r, "%s AND %s", rel->where, good);
 }
 
 int ei_spark_given(struct ei_spark_reader *r, const struct ei_scan *s,
@@ -88,6 +120,8 @@ int ei_spark_given(struct ei_spark_reader *r, const struct ei_scan *s,
         }
         if (one(r, s, source, t, &out->columns[out->count]) != 0)
             return -1;
+        if (s->format == EI_SCAN_CSV && ei_spark_mode_is(s, "DROPMALFORMED"))
+            drop_malformed(r, source, &out->columns[out->count], out);
         out->count++;
     }
     for (size_t i = 0; i < there->count; i++) {

@@ -159,8 +159,11 @@ static int sql_aggregate(struct ei_spark_reader *r, struct ei_pb m, struct ei_sp
     bool again = false, sets = kind > 1 || ei_pb_find(m, EI_SQL_SETS, &f);
     ei_spark_wrap(r, rel); /* so all is plain */
     int rc = ei_spark_list(r, rel, m, 4, &values, NULL, &again);
+    struct ei_spark_scope *scope = r->scope;
+    r->scope = NULL; /* a key is an item of the list rather than a column around the subquery */
     if (rc == 0)
         rc = sql_keys(r, m, rel, &values, kind, &group);
+    r->scope = scope;
     if (rc == 0) {
         for (size_t i = 0; i < values.count; i++) {
             values.columns[i].plain = false;
@@ -181,8 +184,10 @@ static int sql_aggregate(struct ei_spark_reader *r, struct ei_pb m, struct ei_sp
 
 int ei_spark_aggregate(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_relation *rel) {
     uint64_t kind = ei_pb_number(m, 2, 1);
-    if (kind < 1 || kind > 3)
+    if (kind < 1 || kind > 3) {
+        rel->twin_count = 0;
         return ei_spark_pivot(r, m, rel);
+    }
     if (ei_pb_number(m, EI_SQL_LIST, 0) != 0)
         return sql_aggregate(r, m, rel, kind);
     if (rel->grouped || rel->limited || rel->distinct)

@@ -28,6 +28,10 @@ struct ei_spark_relation {
     /* What select() left out: filter() and orderBy() may still name it. */
     struct ei_spark_column *hidden;
     size_t hidden_count;
+    /* Keys that join(on="id") left out: a.id and df.id still name them. */
+    struct ei_spark_column *twins;
+    size_t twin_count;
+    bool of_files; /* `from` is their reader */
     bool seeks_hidden;
     const struct ei_spark_relation *open; /* before select() became a subquery, or NULL */
     const char *from, *where, *group;     /* or NULL */
@@ -63,7 +67,11 @@ struct ei_spark_reader {
     const struct ei_spark_cache *keep; /* whose rows are to be kept first */
     const char *keep_sql;
     uint64_t next_id;
-    uint64_t view; /* the one that is read: it sees only older ones */
+    uint64_t plan; /* the client's number of the relation that is read */
+    const struct ei_spark_relation
+        *listed;            /* the items in front of the one that is read, or NULL */
+    bool of_files, limited; /* as of the relation that functions see */
+    uint64_t view;          /* the one that is read: it sees only older ones */
     unsigned depth;
     size_t spent;
     const struct ei_spark_nominal *nominals;
@@ -80,12 +88,15 @@ struct ei_spark_reader {
 struct ei_spark_value { /* an expression */
     const char *sql, *name, *type;
     bool nullable, aggregate, star;
-    bool plain;           /* a column of the FROM, or a literal */
-    bool heavy;           /* the text of a column that is computed in this SELECT */
-    bool nested;          /* it computes with such a one: that column must come from a subquery */
-    bool generates;       /* rows, or it is a */
-    bool window;          /* which sees those of others */
+    bool plain;     /* a column of the FROM, or a literal */
+    bool heavy;     /* the text of a column that is computed in this SELECT */
+    bool nested;    /* it computes with such a one: that column must come from a subquery */
+    bool generates; /* rows, or it is a */
+    bool window;    /* which sees those of others */
+    /* While `sql` is still narrow_of: the same decimal in as few digits as DuckDB takes for it. */
+    const char *narrow, *narrow_of;
     const char *constant; /* of a literal text or number */
+    bool is_field;        /* of a struct, named as s.f */
     bool distinct;        /* asked of a call */
     bool named;           /* it has a name of its own: a column, a field, an alias */
     const char *over;     /* of what a window may have: the text with a mark where OVER belongs */
@@ -111,6 +122,8 @@ int ei_spark_enter(struct ei_spark_reader *r);                      /* then dept
 /* plan.c */
 int ei_spark_relation(struct ei_spark_reader *r, struct ei_pb message,
                       struct ei_spark_relation *out);
+/* The same with its twins, for steps that know of them. */
+int ei_spark_input(struct ei_spark_reader *r, struct ei_pb message, struct ei_spark_relation *out);
 /* What is there so far becomes a subquery. */
 void ei_spark_wrap(struct ei_spark_reader *r, struct ei_spark_relation *rel);
 char *ei_spark_select(struct ei_spark_reader *r, const struct ei_spark_relation *rel);
@@ -195,6 +208,7 @@ enum {
     EI_SQL_ALL = 103,  /* GROUP BY ALL, or PIVOT by all that it does not name */
     EI_SQL_ITEM = 100, /* a value of PIVOT, with its name */
     EI_SQL_PLACE = 100,
+    EI_SQL_NATURAL = 100, /* of a join */
     EI_SQL_LITERAL = 100, /* of a cast: DATE '...' */
     EI_SQL_FILTER = 100,
     EI_SQL_EXCEPT = 100, /* of a star */
@@ -241,6 +255,9 @@ int ei_spark_interval(struct ei_spark_reader *r, int64_t months, int64_t micros,
                       struct ei_spark_value *out);
 int ei_spark_shift(struct ei_spark_reader *r, char operation, struct ei_spark_value *args,
                    struct ei_spark_value *out);
+/* fields.c */
+int ei_spark_update_fields(struct ei_spark_reader *r, const struct ei_spark_relation *rel,
+                           struct ei_pb m, struct ei_spark_value *out);
 /* window.c */
 int ei_spark_window(struct ei_spark_reader *r, const struct ei_spark_relation *rel, struct ei_pb m,
                     struct ei_spark_value *out);

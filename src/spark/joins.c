@@ -14,7 +14,7 @@ enum { INNER = 1, FULL, LEFT, RIGHT, ANTI, SEMI, CROSS };
 
 /* As a table of its own: nothing but a FROM, whose columns are plain ids. */
 static int side(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_relation *out) {
-    if (ei_spark_relation(r, m, out) != 0)
+    if (ei_spark_input(r, m, out) != 0)
         return -1;
     if (!out->limited)
         out->order_count = 0; /* no order is kept */
@@ -50,6 +50,16 @@ static void new_ids(struct ei_spark_reader *r, struct ei_spark_relation *right) 
     ei_spark_wrap(r, right);
 }
 
+/* df.id is the column of the side that is df itself, not of one that was made of it. */
+static void forget_plan(struct ei_map *passed, struct ei_pb own, struct ei_pb other) {
+    uint64_t plan = ei_pb_number(ei_pb_message(other, 1), 2, UINT64_MAX);
+    if (plan == ei_pb_number(ei_pb_message(own, 1), 2, UINT64_MAX))
+        return;
+    for (size_t i = passed->count; i-- > 0;)
+        if (passed->entries[i].key >> 32 == plan)
+            (void)ei_map_remove_u64(passed, passed->entries[i].key);
+}
+
 /* Each side learns by itself which DataFrames its columns passed through. */
 static int sides(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_relation *left,
                  struct ei_spark_relation *right) {
@@ -66,6 +76,8 @@ static int sides(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_rela
             shared = left->columns[k].id == right->columns[i].id;
     if (shared)
         new_ids(r, right);
+    forget_plan(&lefts, ei_pb_message(m, 1), ei_pb_message(m, 2));
+    forget_plan(&r->passed, ei_pb_message(m, 2), ei_pb_message(m, 1));
     move_all(&lefts, &r->passed);
     move_all(&before, &r->passed);
     return rc;
@@ -84,6 +96,9 @@ static void join_columns(struct ei_spark_reader *r, const struct ei_spark_relati
         out->columns[out->count] = right->columns[i];
         out->columns[out->count++].nullable |= type == FULL || type == LEFT;
     }
+    out->twins = ei_arena_calloc(r->a, left->twin_count + out->count + 1, sizeof *out->twins);
+    for (; out->twin_count < left->twin_count; out->twin_count++)
+        out->twins[out->twin_count] = left->twins[out->twin_count];
 }
 
 /* on="id": the columns come first, and once. */
@@ -104,21 +119,23 @@ static int using(struct ei_spark_reader *r, const struct ei_spark_relation *left
         const char *left_sql = a.sql, *right_sql = b.sql;
         struct ei_spark_column key = {.name = a.name, .type = a.type, .plain = true};
         for (size_t i = 0; i < out->count; i++)
-            if (out->columns[i].sql == left_sql)
+            if (out->columns[i].sql == (type == RIGHT ? right_sql : left_sql))
                 key = out->columns[i];
         if (ei_spark_unify(r, &a, &b) != 0)
             return -1;
         ei_buf_printf(condition, "%s%s = %s", condition->len == 0 ? "" : " AND ", a.sql, b.sql);
-        if (type == RIGHT)
-            key.sql = right_sql;
         if (type == FULL) {
             key.sql = ei_spark_text(r, "coalesce(%s, %s)", a.sql, b.sql);
             key.type = a.type;
             key.plain = false;
+            key.id = r->next_id++;
+            key.qualifier = NULL;
         }
         for (size_t i = 0, n = 0, all = out->count; i < all; i++) {
             bool gone = out->columns[i].sql == left_sql || out->columns[i].sql == right_sql;
             out->count -= gone;
+            if (gone && out->columns[i].id != key.id)
+                out->twins[out->twin_count++] = out->columns[i];
             if (!gone)
                 out->columns[n++] = out->columns[i];
         }
@@ -132,6 +149,19 @@ static int using(struct ei_spark_reader *r, const struct ei_spark_relation *left
     out->columns = all;
     out->count = key_count + rest;
     return 0;
+}
+
+/* NATURAL JOIN: the message of a join by the names that both sides have. */
+static struct ei_pb common_names(struct ei_spark_reader *r, const struct ei_spark_relation *left,
+                                 const struct ei_spark_relation *right) {
+    struct ei_buf m = {0};
+    for (size_t i = 0; i < left->count; i++)
+        if (ei_spark_place(right, left->columns[i].name) < right->count)
+            ei_pb_put_text(&m, 5, ei_spark_text(r, "`%s`", left->columns[i].name));
+    const uint8_t *at = (const uint8_t *)ei_arena_strndup(r->a, m.len > 0 ? m.data : "", m.len);
+    const struct ei_pb kept = {at, at + m.len};
+    ei_buf_release(&m);
+    return kept;
 }
 
 int ei_spark_join(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_relation *out) {
@@ -156,6 +186,8 @@ int ei_spark_join(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_rel
             ei_buf_puts(&condition, v.sql);
     }
     join_columns(r, &left, &right, type, out);
+    if (ei_pb_number(m, EI_SQL_NATURAL, 0) != 0)
+        m = common_names(r, &left, &right);
     if (rc == 0 && ei_pb_find(m, 5, &on))
         rc = using(r, &left, &right, m, type, out, &condition);
     if (condition.len == 0)
@@ -248,6 +280,7 @@ int ei_spark_set(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_rela
     if ((named && by_name(r, &left, &right, false) != 0) || same_types(r, &left, &right) != 0)
         return -1;
     *out = left;
+    out->twin_count = 0;
     for (size_t i = 0; i < out->count; i++)
         out->columns[i].id = r->next_id++;
     const char *second = ei_spark_select(r, &right);

@@ -73,8 +73,8 @@ const char *ei_spark_common(struct ei_spark_reader *r, const struct ei_spark_val
         y = as_decimal(r, b);
         unsigned scale = EI_MAX(x.scale, y.scale);
         unsigned before = EI_MAX(x.precision - x.scale, y.precision - y.scale);
-        return before + scale <= 38 ? ei_spark_text(r, "DECIMAL(%u,%u)", before + scale, scale)
-                                    : NULL;
+        scale = EI_MIN(scale, 38 - before); /* Spark 4 keeps the digits before the point */
+        return ei_spark_text(r, "DECIMAL(%u,%u)", before + scale, scale);
     }
     bool times = x.kind >= EI_SPARK_DATE && x.kind <= EI_SPARK_TIMESTAMP_NTZ &&
                  y.kind >= EI_SPARK_DATE && y.kind <= EI_SPARK_TIMESTAMP_NTZ;
@@ -150,6 +150,17 @@ static void rest_of(struct ei_spark_reader *r, const struct ei_spark_value *a,
                       a->sql, b->sql, scale, out->type);
 }
 
+/* DuckDB computes in 64 bits while both sides have up to 18 digits, several times as fast, and
+ * fails where that is too few: the statement then runs once more with ask->wide. */
+#define NARROW_DIGITS 18
+
+static const char *term(struct ei_spark_reader *r, const struct ei_spark_value *v,
+                        const struct ei_spark_type *t) {
+    return v->narrow_of == v->sql
+               ? v->narrow
+               : ei_spark_text(r, "CAST(%s AS DECIMAL(%u,%u))", v->sql, t->precision, t->scale);
+}
+
 static int decimals(struct ei_spark_reader *r, char operation, const struct ei_spark_value *a,
                     const struct ei_spark_value *b, struct ei_spark_value *out) {
     struct ei_spark_type x = as_decimal(r, a), y = as_decimal(r, b);
@@ -171,9 +182,12 @@ static int decimals(struct ei_spark_reader *r, char operation, const struct ei_s
             "cast one of them to double",
             a->name, operation, b->name);
     out->type = fitted(r, precision, scale);
-    out->sql = ei_spark_text(
-        r, "CAST(CAST(%s AS DECIMAL(%u,%u)) %c CAST(%s AS DECIMAL(%u,%u)) AS %s)", a->sql,
-        x.precision, x.scale, operation, b->sql, y.precision, y.scale, out->type);
+    if (r->ask->wide && precision > NARROW_DIGITS)
+        x.precision = EI_MAX(x.precision, NARROW_DIGITS + 1);
+    out->narrow = ei_spark_text(r, "(%s %c %s)", term(r, a, &x), operation, term(r, b, &y));
+    out->sql = ei_spark_text(r, "CAST(%s AS %s)", out->narrow, out->type);
+    if (!r->ask->wide && type_of(r, out).scale == scale)
+        out->narrow_of = out->sql;
     return 0;
 }
 

@@ -98,6 +98,17 @@ char *ei_spark_select(struct ei_spark_reader *r, const struct ei_spark_relation 
     return sql;
 }
 
+static void put_twins(struct ei_spark_reader *r, struct ei_buf *b, struct ei_spark_relation *rel) {
+    const struct ei_spark_column *old = rel->twins;
+    rel->twin_count = rel->grouped || rel->distinct ? 0 : rel->twin_count;
+    rel->twins = ei_arena_calloc(r->a, rel->twin_count + 1, sizeof *rel->twins);
+    for (size_t i = 0; i < rel->twin_count; i++) {
+        rel->twins[i] = old[i];
+        rel->twins[i].sql = ei_spark_text(r, "u%" PRIu64 "_%zu", r->next_id, i);
+        ei_buf_printf(b, ", %s AS %s", old[i].sql, rel->twins[i].sql);
+    }
+}
+
 void ei_spark_wrap(struct ei_spark_reader *r, struct ei_spark_relation *rel) {
     struct ei_buf b = {0};
     put_columns(&b, rel);
@@ -108,6 +119,8 @@ void ei_spark_wrap(struct ei_spark_reader *r, struct ei_spark_relation *rel) {
                       r->next_id + i);
     if (rel->count == 0 && !keys)
         ei_buf_puts(&b, "true AS c0");
+    put_twins(r, &b, rel);
+    rel->of_files = false;
     if (rel->from != NULL)
         ei_buf_printf(&b, " FROM %s", rel->from);
     put_tail(&b, rel);
@@ -149,6 +162,7 @@ static int kept(struct ei_spark_reader *r, struct ei_pb message, struct ei_spark
         c = c->next;
     if (c == NULL)
         return 0;
+    rel->twin_count = 0;
     ei_spark_wrap(r, rel);
     if (c->table == NULL) { /* "(SELECT ...) AS t5" */
         const char *end = strrchr(rel->from, ')');
@@ -167,8 +181,7 @@ static int kept(struct ei_spark_reader *r, struct ei_pb message, struct ei_spark
     return 0;
 }
 
-int ei_spark_relation(struct ei_spark_reader *r, struct ei_pb message,
-                      struct ei_spark_relation *out) {
+int ei_spark_input(struct ei_spark_reader *r, struct ei_pb message, struct ei_spark_relation *out) {
     if (ei_spark_enter(r) != 0)
         return -1;
     struct ei_pb all = message;
@@ -176,12 +189,20 @@ int ei_spark_relation(struct ei_spark_reader *r, struct ei_pb message,
     while (ei_pb_next(&message, &f) && f.number == 1)
         f = (struct ei_pb_field){0}; /* what all relations have in common */
     *out = (struct ei_spark_relation){0};
+    r->plan = ei_pb_number(ei_pb_message(all, 1), 2, r->plan);
     int rc = ei_spark_step(r, f.number, f.body, out);
     if (rc == 0 && r->ask->caches != NULL && r->scope == NULL)
         rc = kept(r, all, out);
     if (rc == 0)
         note_plan(r, all, out);
     r->depth--;
+    return rc;
+}
+
+int ei_spark_relation(struct ei_spark_reader *r, struct ei_pb message,
+                      struct ei_spark_relation *out) {
+    int rc = ei_spark_input(r, message, out);
+    out->twin_count = 0;
     return rc;
 }
 

@@ -32,6 +32,9 @@ struct ei_spark_view {
     struct ei_pb relation;
 };
 
+/* Rows of a query that begins so are learnt once in a session. */
+#define EI_SPARK_LASTING "/* of DataFrame "
+
 #define EI_SPARK_PARTS_MAX 5 /* folders key=value inside of each other */
 struct ei_spark_part {
     struct ei_spark_part *next;
@@ -54,6 +57,8 @@ struct ei_spark_ask {
     const struct ei_spark_view *views;
     const struct ei_spark_cache *caches;
     const struct ei_spark_model *models;
+    bool wide;   /* decimals are computed with all of Spark's digits: 18 were too few */
+    bool ragged; /* a csv file has turned out to have lines of another length */
     /* Is there a folder of this name? */
     bool (*folder)(void *data, const char *path);
     /* The columns that folders key=value in it make. */

@@ -27,10 +27,8 @@ static const struct {
 } OTHER_OPTIONS[] = {
     {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON | 1 << EI_SCAN_LINES, "encoding", {"utf-8", "utf8"}},
     {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON, "charset", {"utf-8", "utf8"}},
-    {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON, "dateFormat", {"yyyy-MM-dd"}},
-    {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON,
-     "timestampFormat",
-     {"yyyy-MM-dd HH:mm:ss", "yyyy-MM-dd'T'HH:mm:ss"}},
+    {1 << EI_SCAN_JSON, "dateFormat", {"yyyy-MM-dd"}},
+    {1 << EI_SCAN_JSON, "timestampFormat", {"yyyy-MM-dd HH:mm:ss", "yyyy-MM-dd'T'HH:mm:ss"}},
     {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON, "timeZone", {0}},
     {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON, "columnNameOfCorruptRecord", {0}},
     {1 << EI_SCAN_CSV | 1 << EI_SCAN_JSON | 1 << EI_SCAN_LINES, "lineSep", {"\n"}},
@@ -45,10 +43,8 @@ static const struct {
     {1 << EI_SCAN_JSON, "allowUnquotedFieldNames", {"false"}},
     {1 << EI_SCAN_JSON, "dropFieldIfAllNull", {"false"}},
     {1 << EI_SCAN_LINES, "wholetext", {"false"}},
-    {~0u, "pathGlobFilter", {0}},
     {~0u, "modifiedBefore", {0}},
     {~0u, "modifiedAfter", {0}},
-    {~0u, "recursiveFileLookup", {"false"}},
     {~0u, "ignoreCorruptFiles", {"false"}},
 };
 
@@ -60,6 +56,7 @@ static int option(struct ei_spark_reader *r, struct ei_scan *s, const char *key,
     } flags[] = {{"header", &s->header},
                  {"inferSchema", &s->infer},
                  {"mergeSchema", &s->merge},
+                 {"recursiveFileLookup", &s->recursive},
                  {"ignoreLeadingWhiteSpace", &s->trim_left},
                  {"ignoreTrailingWhiteSpace", &s->trim_right}};
     for (size_t i = 0; i < EI_ARRAY_LEN(flags); i++)
@@ -67,10 +64,16 @@ static int option(struct ei_spark_reader *r, struct ei_scan *s, const char *key,
             *flags[i].to = is_true(value);
             return 0;
         }
-    if (strcasecmp(key, "basePath") == 0)
-        s->base = value;
-    if (strcasecmp(key, "mode") == 0)
-        s->mode = value;
+    const struct {
+        const char *name, **to;
+    } texts[] = {{"basePath", &s->base},
+                 {"mode", &s->mode},
+                 {"pathGlobFilter", &s->pattern},
+                 {"dateFormat", &s->date_format},
+                 {"timestampFormat", &s->time_format}};
+    for (size_t i = 0; i < EI_ARRAY_LEN(texts); i++)
+        if (strcasecmp(key, texts[i].name) == 0)
+            *texts[i].to = value;
     for (size_t i = 0; s->format == EI_SCAN_CSV && i < EI_ARRAY_LEN(TEXT_OPTIONS); i++)
         if (strcasecmp(key, TEXT_OPTIONS[i][0]) == 0) {
             ei_buf_printf(&s->options, ", %s=%s", TEXT_OPTIONS[i][1], ei_spark_quoted(r, value));
@@ -108,7 +111,6 @@ const char *ei_spark_local_path(const char *path) {
 }
 
 static int path(struct ei_spark_reader *r, struct ei_scan *s, const char *text) {
-    static const char *const ENDS[] = {"parquet", "csv", "json", "txt"};
     if (++s->path_count > PATHS_MAX)
         return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED, "More than %d paths", PATHS_MAX);
     text = ei_spark_local_path(text);
@@ -118,9 +120,16 @@ static int path(struct ei_spark_reader *r, struct ei_scan *s, const char *text) 
         while (n > 1 && text[n - 1] == '/')
             n--;
         s->folder = ei_spark_text(r, "%.*s", (int)n, text);
-        s->parts = parts_of(r, s->base != NULL ? s->base : s->folder, s->parts);
-        text = ei_spark_text(r, "%s/**/*.%s%s", s->folder, ENDS[s->format],
-                             s->format == EI_SCAN_PARQUET ? "" : "*");
+        if (!s->recursive)
+            s->parts = parts_of(r, s->base != NULL ? s->base : s->folder, s->parts);
+        /* All files, whatever they end with, but for _SUCCESS and hidden ones. */
+        const char *name = s->pattern == NULL ? "*" : s->pattern;
+        text =
+            ei_spark_text(r, "%s/%s%s%s", s->folder, s->recursive || s->parts != NULL ? "**/" : "",
+                          name[0] == '*' ? "[!_.]" : "", name);
+    } else if (s->pattern != NULL) {
+        return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
+                             "pathGlobFilter with %s, which is no folder", text);
     }
     ei_buf_printf(&s->paths, "%s%s", s->paths.len == 0 ? "" : ", ", ei_spark_quoted(r, text));
     return 0;
@@ -147,20 +156,13 @@ static void given_json(struct ei_spark_reader *r, const struct ei_scan *s, struc
     ei_buf_putc(b, '}');
 }
 
-static void call(struct ei_spark_reader *r, const struct ei_scan *s, char **described,
-                 char **from) {
+/* NULL: it failed, or something is to be learnt first. */
+static char *call(struct ei_spark_reader *r, const struct ei_scan *s) {
     static const char *const CALLS[] = {"read_parquet", "read_csv", "read_json", "read_lines"};
     struct ei_buf b = {0};
     const char *list = s->paths.len > 0 ? s->paths.data : "";
     ei_buf_printf(&b, s->path_count == 1 ? "%s(%s" : "%s([%s]", CALLS[s->format], list);
     if (s->format == EI_SCAN_CSV) {
-        bool infer = s->infer && s->schema == NULL;
-        ei_buf_printf(
-            &b, ", header=%s, allow_quoted_nulls=false%s", s->header ? "true" : "false",
-            infer
-                ? ", sample_size=-1, auto_type_candidates=['INTEGER', 'BIGINT', "
-                  "'DOUBLE', 'DATE', 'TIMESTAMP', 'TIMESTAMP WITH TIME ZONE', 'BOOLEAN', 'VARCHAR']"
-                : ", all_varchar=true");
         const char *options = s->options.len > 0 ? s->options.data : "";
         static const char *const DEFAULTS[][2] = {{"delim=", "','"}, {"quote=", "'\"'"}};
         for (size_t i = 0; i < EI_ARRAY_LEN(DEFAULTS); i++)
@@ -176,10 +178,10 @@ static void call(struct ei_spark_reader *r, const struct ei_scan *s, char **desc
     if (s->format != EI_SCAN_LINES && s->parts == NULL && s->base == NULL &&
         strchr(list, '=') != NULL)
         ei_buf_puts(&b, ", hive_partitioning=false");
-    ei_buf_putc(&b, ')');
-    *from = ei_spark_text(r, "%s", b.data);
-    *described = ei_spark_text(r, "SELECT * FROM %s", b.data);
+    char *from = s->format == EI_SCAN_CSV ? ei_spark_csv_from(r, s, b.data)
+                                          : ei_spark_text(r, "%s)", b.data);
     ei_buf_release(&b);
+    return from;
 }
 
 /* ---- columns ---- */
@@ -221,7 +223,10 @@ static int column(struct ei_spark_reader *r, const struct ei_scan *s,
     struct ei_buf name = {0};
     ei_buf_sql_ident(&name, known->names[i]);
     bool same = strcmp(type, known->types[i]) == 0;
-    bool numbered = s->format == EI_SCAN_CSV && !s->header && part == NULL;
+    bool unnamed =
+        i == 0 && strncmp(known->names[i], "column0", 7) == 0 &&
+        known->names[i][6 + strspn(known->names[i] + 6, "0")] == '\0'; /* the index of pandas */
+    bool numbered = s->format == EI_SCAN_CSV && (!s->header || unnamed) && part == NULL;
     *out = (struct ei_spark_column){
         .id = r->next_id++,
         .name = numbered                     ? ei_spark_text(r, "_c%zu", i)
@@ -304,9 +309,10 @@ static char *json_from(struct ei_spark_reader *r, const struct ei_scan *s, char 
     return out;
 }
 
-static int learn(struct ei_spark_reader *r, const struct ei_scan *s, char *described, char *from,
+static int learn(struct ei_spark_reader *r, const struct ei_scan *s, char *from,
                  struct ei_spark_relation *out) {
-    const struct ei_spark_scan *known = ei_spark_known(r, described, false);
+    const struct ei_spark_scan *known =
+        ei_spark_known(r, ei_spark_text(r, "SELECT * FROM %s", from), false);
     if (known == NULL)
         return -1;
     struct ei_spark_scan mine = *known;
@@ -341,8 +347,7 @@ static int table(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_rela
         return view(r, v, out);
     if (ei_spark_table_name(r, name, &from) != 0)
         return -1;
-    return learn(r, &s, ei_spark_text(r, "SELECT * FROM %s", from), ei_spark_text(r, "%s", from),
-                 out);
+    return learn(r, &s, ei_spark_text(r, "%s", from), out);
 }
 
 static int schema(struct ei_spark_reader *r, struct ei_scan *s, const char *text) {
@@ -365,11 +370,13 @@ static int files(struct ei_spark_reader *r, struct ei_pb m, struct ei_scan *s) {
     while (rc == 0 && ei_pb_next(&rest, &f)) {
         if (f.number == 2 && ei_pb_len(f.body) > 0)
             rc = schema(r, s, ei_spark_string(r, f.body));
-        if (f.number == 3 && strcasecmp(ei_spark_string(r, ei_pb_message(f.body, 1)), "path") == 0)
-            rc = path(r, s, ei_spark_string(r, ei_pb_message(f.body, 2)));
-        else if (f.number == 3)
+        if (f.number == 3)
             rc = option(r, s, ei_spark_string(r, ei_pb_message(f.body, 1)),
                         ei_spark_string(r, ei_pb_message(f.body, 2)));
+    }
+    while (rc == 0 && ei_pb_next(&m, &f)) {
+        if (f.number == 3 && strcasecmp(ei_spark_string(r, ei_pb_message(f.body, 1)), "path") == 0)
+            rc = path(r, s, ei_spark_string(r, ei_pb_message(f.body, 2)));
         if (f.number == 4)
             rc = path(r, s, ei_spark_string(r, f.body));
     }
@@ -400,12 +407,11 @@ static int scan(struct ei_spark_reader *r, struct ei_pb read, struct ei_spark_re
             "text are",
             s.name);
     s.format = (enum ei_scan_format)i;
-    char *described, *from;
-    int rc = files(r, source, &s);
-    if (rc == 0) {
-        call(r, &s, &described, &from);
-        rc = learn(r, &s, described, from, out);
-    }
+    char *from = files(r, source, &s) == 0 ? call(r, &s) : NULL;
+    int rc = from == NULL ? -1 : learn(r, &s, from, out);
+    if (rc == 0 && s.format == EI_SCAN_CSV && s.infer && s.schema == NULL)
+        rc = ei_spark_csv_infer(r, &s, out);
+    out->of_files = rc == 0 && ei_spark_place(out, "filename") == out->count;
     ei_buf_release(&s.paths);
     ei_buf_release(&s.options);
     return rc;

@@ -161,7 +161,8 @@ static unsigned join_type(struct ei_lex *l) {
     static const struct {
         const char *word;
         unsigned type;
-    } TYPES[] = {{"INNER", 1}, {"FULL", 2}, {"LEFT", 3}, {"RIGHT", 4}, {"CROSS", 7}};
+    } TYPES[] = {{"INNER", 1}, {"FULL", 2}, {"LEFT", 3}, {"RIGHT", 4},
+                 {"ANTI", 5},  {"SEMI", 6}, {"CROSS", 7}};
     unsigned type = ei_lex_is(l, "JOIN") ? 1 : 0;
     if (ei_lex_accept(l, ","))
         return 7;
@@ -182,7 +183,7 @@ static int joined(struct ei_lex *l, struct ei_buf *out) {
     unsigned type;
     if (ei_sql_table(l, out) != 0)
         return -1;
-    while ((type = join_type(l)) != 0) {
+    for (bool natural; natural = ei_lex_accept(l, "NATURAL"), (type = join_type(l)) != 0;) {
         struct ei_buf right = {0}, rest = {0}, condition = {0};
         int rc = type == 100 ? -1 : ei_sql_table(l, &right);
         ei_pb_put_message(&rest, 2, &right);
@@ -197,6 +198,8 @@ static int joined(struct ei_lex *l, struct ei_buf *out) {
             } while (ei_lex_accept(l, ","));
             rc = rc == 0 ? ei_lex_expect(l, ")") : rc;
         }
+        if (natural)
+            ei_pb_put_number(&rest, EI_SQL_NATURAL, 1);
         ei_pb_put_number(&rest, 4, type);
         ei_sql_step(out, JOIN, &rest);
         if (rc != 0)

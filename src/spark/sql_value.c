@@ -259,20 +259,39 @@ static int between(struct ei_lex *l, struct ei_buf *value) {
     return rc;
 }
 
+/* x LIKE p, x LIKE ANY (p, q). The caller negates: NOT LIKE ANY is NOT (LIKE ALL). */
+static int like(struct ei_lex *l, const char *function, bool negated, struct ei_buf *value) {
+    struct ei_buf x = *value, pattern = {0};
+    bool any = ei_lex_accept(l, "ANY") || ei_lex_accept(l, "SOME");
+    bool several = any || ei_lex_accept(l, "ALL");
+    int rc = several ? ei_lex_expect(l, "(") : 0;
+    *value = (struct ei_buf){0};
+    do {
+        struct ei_buf one = {0};
+        ei_buf_append(&one, x.data, x.len);
+        l->r->spent += several ? x.len : 0; /* copies of copies end at the limit of a plan */
+        rc = rc == 0 ? level(l, 5, &pattern) : rc;
+        ei_sql_combine(function, &one, &pattern);
+        if (value->len == 0)
+            *value = one;
+        else
+            ei_sql_combine(any != negated ? "or" : "and", value, &one);
+    } while (rc == 0 && several && ei_lex_accept(l, ","));
+    ei_buf_release(&x);
+    return rc == 0 && several ? ei_lex_expect(l, ")") : rc;
+}
+
 /* x IS NULL, IN, LIKE, BETWEEN. 1: none of them. */
 static int predicate(struct ei_lex *l, struct ei_buf *value) {
     static const char *const LIKE[][2] = {
         {"LIKE", "like"}, {"ILIKE", "ilike"}, {"RLIKE", "rlike"}, {"REGEXP", "rlike"}};
-    struct ei_buf other = {0};
     if (ei_lex_accept(l, "IS"))
         return is(l, value);
     bool not = ei_lex_accept(l, "NOT");
     int rc = 1;
     for (size_t i = 0; i < EI_ARRAY_LEN(LIKE) && rc == 1; i++)
-        if (ei_lex_accept(l, LIKE[i][0])) {
-            rc = level(l, 5, &other);
-            ei_sql_combine(LIKE[i][1], value, &other);
-        }
+        if (ei_lex_accept(l, LIKE[i][0]))
+            rc = like(l, LIKE[i][1], not, value);
     if (rc == 1 && ei_lex_accept(l, "BETWEEN"))
         rc = between(l, value);
     else if (rc == 1 && ei_lex_accept(l, "IN"))

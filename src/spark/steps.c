@@ -9,7 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { FILTER = 4, SORT = 7 }; /* steps that see hidden columns */
+enum { PROJECT = 3, FILTER = 4, JOIN = 5, SORT = 7, AGGREGATE = 9, WITH_COLUMNS = 23 };
 
 /* ---- columns ---- */
 
@@ -94,8 +94,10 @@ static int star(struct ei_spark_reader *r, const struct ei_spark_relation *in, s
     if (target != NULL && target[0] == '`' && strlen(target) > 2)
         name = ei_spark_text(r, "%.*s", (int)strlen(target) - 2, target + 1);
     bool bound = ei_pb_find(body, 2, &f); /* df["*"] */
-    for (size_t i = 0; i < in->count; i++) {
-        const struct ei_spark_column *c = &in->columns[i];
+    for (size_t i = name != NULL || bound ? 0 : in->twin_count; i < in->twin_count + in->count;
+         i++) {
+        const struct ei_spark_column *c =
+            i < in->twin_count ? &in->twins[i] : &in->columns[i - in->twin_count];
         if ((name != NULL && (c->qualifier == NULL || strcasecmp(c->qualifier, name) != 0)) ||
             (bound && ei_map_get_u64(&r->passed, f.value << 32 | c->id) == NULL))
             continue;
@@ -149,7 +151,11 @@ int ei_spark_list(struct ei_spark_reader *r, const struct ei_spark_relation *in,
                 return -1;
             continue;
         }
-        if (listed(r, in, f.body, &v, &c) != 0)
+        const struct ei_spark_relation *outer = r->listed;
+        r->listed = out;
+        int rc = listed(r, in, f.body, &v, &c);
+        r->listed = outer;
+        if (rc != 0)
             return -1;
         *again |= v.nested;
         any |= v.aggregate;
@@ -616,13 +622,13 @@ static const struct {
     int (*fn)(struct ei_spark_reader *r, struct ei_pb m, struct ei_spark_relation *out);
 } STEPS[] = {
     {2, false, ei_spark_scan_relation},
-    {3, true, project},
+    {PROJECT, true, project},
     {FILTER, true, filter},
-    {5, false, ei_spark_join},
+    {JOIN, false, ei_spark_join},
     {6, false, ei_spark_set},
     {SORT, true, sort},
     {8, true, limit},
-    {9, true, ei_spark_aggregate},
+    {AGGREGATE, true, ei_spark_aggregate},
     {10, false, ei_spark_sql_relation},
     {11, false, ei_spark_local_relation},
     {12, true, ei_spark_sample},
@@ -635,7 +641,7 @@ static const struct {
     {19, true, renames},
     {21, true, drop},
     {22, true, ei_spark_tail},
-    {23, true, with_columns},
+    {WITH_COLUMNS, true, with_columns},
     {24, true, nothing}, /* hint */
     {25, true, ei_spark_unpivot},
     {26, true, to_schema},
@@ -670,8 +676,11 @@ int ei_spark_step(struct ei_spark_reader *r, uint32_t kind, struct ei_pb m,
                              "has those that are",
                              kind);
     if (STEPS[i].unary && ei_pb_len(ei_pb_message(m, 1)) > 0 &&
-        ei_spark_relation(r, ei_pb_message(m, 1), out) != 0)
+        ei_spark_input(r, ei_pb_message(m, 1), out) != 0)
         return -1;
+    if (kind != PROJECT && kind != FILTER && kind != SORT && kind != AGGREGATE &&
+        kind != WITH_COLUMNS)
+        out->twin_count = 0;
     const struct ei_spark_relation *open = out->open;
     out->open = NULL;
     out->seeks_hidden = kind == FILTER || kind == SORT;

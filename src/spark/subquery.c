@@ -28,26 +28,42 @@ int ei_spark_outer(struct ei_spark_reader *r, const char *name, struct ei_spark_
     return -1;
 }
 
-static int in_value(struct ei_spark_reader *r, const struct ei_spark_relation *rel, struct ei_pb m,
-                    struct ei_spark_relation *query, struct ei_spark_value *out) {
-    struct ei_spark_value v;
-    if (ei_spark_value(r, rel, ei_pb_message(m, 3), &v) != 0)
-        return -1;
-    ei_spark_wrap(r, query);
-    if (query->count != 1)
-        return ei_spark_fail(r->f, EI_SPARK_FAIL_COLUMNS,
-                             "The subquery of IN has %zu columns, not 1", query->count);
-    struct ei_spark_column *c = &query->columns[0];
-    struct ei_spark_value item = {.sql = c->sql, .name = c->name, .type = c->type};
-    if (ei_spark_unify(r, &v, &item) != 0)
+/* One value in front of IN, and the column that it is looked for in. */
+static int in_pair(struct ei_spark_reader *r, const struct ei_spark_relation *rel, struct ei_pb m,
+                   struct ei_spark_column *c, struct ei_spark_value *out) {
+    struct ei_spark_value v, item = {.sql = c->sql, .name = c->name, .type = c->type};
+    if (ei_spark_value(r, rel, m, &v) != 0 || ei_spark_unify(r, &v, &item) != 0)
         return -1;
     c->sql = item.sql;
     out->nested |= v.heavy || v.nested;
-    out->aggregate = v.aggregate;
-    out->nullable = v.nullable || c->nullable;
+    out->aggregate |= v.aggregate;
+    out->nullable |= v.nullable || c->nullable;
+    out->name = out->name == NULL ? v.name : ei_spark_text(r, "%s, %s", out->name, v.name);
+    out->sql = out->sql == NULL ? v.sql : ei_spark_text(r, "%s, %s", out->sql, v.sql);
+    return 0;
+}
+
+/* x IN (...), (x, y) IN (...) */
+static int in_value(struct ei_spark_reader *r, const struct ei_spark_relation *rel, struct ei_pb m,
+                    struct ei_spark_relation *query, struct ei_spark_value *out) {
+    struct ei_pb row = ei_pb_message(ei_pb_message(m, 3), 3);
+    struct ei_pb_field f;
+    bool several =
+        query->count > 1 && strcmp(ei_spark_string(r, ei_pb_message(row, 1)), "struct") == 0;
+    size_t count = 0;
+    ei_spark_wrap(r, query);
+    out->nullable = false;
+    while (ei_pb_next(several ? &row : &m, &f))
+        if (f.number == (several ? 2 : 3) && count++ < query->count &&
+            in_pair(r, rel, f.body, &query->columns[count - 1], out) != 0)
+            return -1;
+    if (count == 0 || count != query->count)
+        return ei_spark_fail(r->f, EI_SPARK_FAIL_COLUMNS,
+                             "The subquery of IN has %zu columns, not %zu", query->count, count);
     out->type = "BOOLEAN";
-    out->name = ei_spark_text(r, "(%s IN (listquery()))", v.name);
-    out->sql = ei_spark_text(r, "(%s IN (%s))", v.sql, ei_spark_select(r, query));
+    out->name = ei_spark_text(r, "(%s IN (listquery()))", out->name);
+    out->sql = ei_spark_text(r, several ? "((%s) IN (%s))" : "(%s IN (%s))", out->sql,
+                             ei_spark_select(r, query));
     return 0;
 }
 
@@ -56,9 +72,12 @@ int ei_spark_subquery(struct ei_spark_reader *r, const struct ei_spark_relation 
     struct ei_spark_scope scope = {r->scope, rel, false};
     struct ei_spark_relation query = {0};
     uint64_t kind = ei_pb_number(m, 1, EI_SUBQUERY_SCALAR);
+    const struct ei_spark_relation *listed = r->listed;
+    r->listed = NULL;
     r->scope = &scope;
     int rc = ei_spark_relation(r, ei_pb_message(m, 2), &query);
     r->scope = scope.next;
+    r->listed = listed;
     *out = (struct ei_spark_value){.nullable = true};
     if (rc != 0)
         return -1;

@@ -23,6 +23,7 @@ enum {
     LAMBDA = 10,
     WINDOW = 11,
     EXTRACT = 12,
+    UPDATE_FIELDS = 13,
     VARIABLE = 14,
     PYTHON = 15,
     CALL = 16,
@@ -90,6 +91,7 @@ static int field_of(struct ei_spark_reader *r, const struct ei_spark_relation *r
     if (strncmp(of.type, "STRUCT(", 7) != 0 || ei_spark_extract(r, &of, &name, out) != 0)
         return no_column(r, rel, text);
     out->nested |= of.heavy;
+    out->is_field = true;
     out->name = strrchr(out->name, '.') != NULL ? name.constant : out->name;
     return 0;
 }
@@ -116,10 +118,12 @@ int ei_spark_attribute(struct ei_spark_reader *r, const struct ei_spark_relation
     const char *qualifier, *name;
     const struct ei_spark_column *found = NULL;
     split_name(r, text, &qualifier, &name);
-    size_t all = rel->count + (rel->seeks_hidden ? rel->hidden_count : 0);
+    size_t seen = rel->count + (rel->seeks_hidden ? rel->hidden_count : 0);
+    size_t all = seen + (qualifier != NULL || has_plan ? rel->twin_count : 0);
     for (size_t i = 0; i < all && (i < rel->count || found == NULL); i++) {
-        const struct ei_spark_column *c =
-            i < rel->count ? &rel->columns[i] : &rel->hidden[i - rel->count];
+        const struct ei_spark_column *c = i < rel->count ? &rel->columns[i]
+                                          : i < seen     ? &rel->hidden[i - rel->count]
+                                                         : &rel->twins[i - seen];
         if (strcasecmp(c->name, name) != 0 ||
             (qualifier != NULL &&
              (c->qualifier == NULL || strcasecmp(c->qualifier, qualifier) != 0)) ||
@@ -211,6 +215,8 @@ static int date(struct ei_spark_reader *r, int64_t days, struct ei_spark_value *
     out->sql = ei_spark_text(r, "(DATE '1970-01-01' + CAST(%" PRId64 " AS INTEGER))", days);
     out->name = ei_spark_text(r, "DATE '%04" PRId64 "-%02" PRId64 "-%02" PRId64 "'", d.year,
                               d.month, d.day);
+    if (d.year >= 1 && d.year <= 9999) /* which the planner can guess by */
+        out->sql = out->name;
     return 0;
 }
 
@@ -365,6 +371,10 @@ static int argument(struct ei_spark_reader *r, const struct ei_spark_relation *r
     }
     if (ei_spark_value(r, rel, m, &v) != 0)
         return -1;
+    const char *path = ei_spark_string(r, ei_pb_message(ei_pb_message(m, ATTRIBUTE), 1));
+    if (v.is_field && path[0] != '\0' && strcasecmp(name, "struct") != 0 &&
+        strcasecmp(name, "arrays_zip") != 0)
+        v.name = path; /* size(who.tags), though the field alone is called tags */
     if (!v.star || strcasecmp(name, "count") == 0) {
         add_argument(a, &v);
         return 0;
@@ -443,6 +453,8 @@ static int call(struct ei_spark_reader *r, const struct ei_spark_relation *rel, 
             rc = argument(r, rel, f.body, name, &a);
     if (rc == 0) {
         r->order = order_of(r, rel);
+        r->limited = rel->limited || (rel->grouped && rel->order_count > 0);
+        r->of_files = rel->of_files && !rel->grouped;
         bool placed = rel->where == NULL && !rel->grouped && !rel->limited && rel->order_count == 0;
         r->part = placed ? rel->part : NULL;
         r->place = placed ? rel->place : NULL;
@@ -458,6 +470,13 @@ static int call(struct ei_spark_reader *r, const struct ei_spark_relation *rel, 
         out->window |= a.of[i].window;
         if ((a.of[i].generates && !a.of[i].window) || a.of[i].spread != NULL)
             rc = ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED, "explode() inside of %s()", name);
+    }
+    if (rc == 0 && out->over != NULL && out->aggregate && out->nested && rel->grouped &&
+        rel->seeks_hidden && rel->hidden_count > 0) {
+        /* SELECT sum(n) AS n ... HAVING sum(n) > 1 sums the column, not the item */
+        const struct ei_spark_relation rows = {.columns = rel->hidden, .count = rel->hidden_count};
+        free(a.of);
+        return call(r, &rows, all, out);
     }
     if (rc == 0 && ei_pb_find(all, EI_SQL_FILTER, &f))
         rc = filtered(r, rel, f.body, out);
@@ -607,6 +626,15 @@ static int attribute(struct ei_spark_reader *r, const struct ei_spark_relation *
     bool has_plan = ei_pb_find(m, 2, &plan);
     const char *name = ei_spark_string(r, ei_pb_message(m, 1));
     int rc = ei_spark_attribute(r, rel, name, plan.value, has_plan, out);
+    size_t earlier = r->listed == NULL ? 0 : ei_spark_place(r->listed, name);
+    if (rc != 0 && r->f->condition == EI_SPARK_FAIL_COLUMN && !has_plan && r->listed != NULL &&
+        earlier < r->listed->count && strstr(r->listed->columns[earlier].sql, "random()") == NULL &&
+        strstr(r->listed->columns[earlier].sql, "uuid()") == NULL) {
+        *out =
+            value_of(&r->listed->columns[earlier]); /* SELECT a + 1 AS b, b * 2: computed again */
+        out->heavy = false;
+        return 0;
+    }
     return rc != 0 && r->scope != NULL && r->f->condition == EI_SPARK_FAIL_COLUMN
                ? ei_spark_outer(r, name, out)
                : rc;
@@ -646,6 +674,9 @@ int ei_spark_value(struct ei_spark_reader *r, const struct ei_spark_relation *re
         break;
     case EXTRACT:
         rc = extract(r, rel, f.body, out);
+        break;
+    case UPDATE_FIELDS:
+        rc = ei_spark_update_fields(r, rel, f.body, out);
         break;
     case VARIABLE:
         rc = variable(r, f.body, out);

@@ -164,6 +164,8 @@ static int copy(struct ei_spark_reader *r, struct ei_pb m, const struct ei_spark
             ei_buf_sql_ident(&keys, ei_spark_string(r, f.body));
         }
     }
+    if (format == CSV && strstr(options.data, ", HEADER true") == NULL)
+        ei_buf_puts(&options, ", HEADER false");
     if (keys.len > 0)
         ei_buf_printf(&options, ", PARTITION_BY (%s)", keys.data);
     size_t len = strlen(path);

@@ -10,6 +10,9 @@ for package in mrjob==0.7.4 kazoo==2.8.0 pytest==9.2.0 pytest-timeout==2.4.0 moc
     pure-sasl==0.6.2 pyspark-client==4.3.0; do
     "$build/python/bin/pip" -q install "$package" || echo "clients: $package cannot be installed" >&2
 done
+# Apache Spark itself, as the oracle: its package and the client's cannot be in one environment.
+python3 -m venv "$build/spark" && "$build/spark/bin/pip" -q install 'pyspark[connect]==4.3.0' ||
+    echo "clients: pyspark cannot be installed" >&2
 as_root=""
 [ "$(id -u)" = 0 ] || as_root="sudo -n"
 # ZooKeeper's Java client; a service of the package must not start.

@@ -38,6 +38,7 @@ static void forget(struct ei_spark_door *d, struct ei_spark_session *s) {
     }
     free(s->id);
     free(s->user);
+    ei_arena_release(&s->lasting_memory);
     free(s);
 }
 

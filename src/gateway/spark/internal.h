@@ -34,6 +34,8 @@ struct ei_spark_session {
     struct ei_map settings;      /* name -> owned text */
     struct ei_spark_view *views; /* owned, with what they point to */
     uint64_t view_count;
+    struct ei_spark_scan *lasting; /* see EI_SPARK_LASTING; in: */
+    struct ei_arena lasting_memory;
     struct ei_spark_cache *caches; /* owned, as the views */
     struct ei_spark_model *models; /* of pyspark.ml, owned */
     uint64_t used;                 /* the higher, the later */
@@ -95,6 +97,8 @@ void ei_spark_run(struct ei_spark_door *d, struct ei_spark_session *s, struct ei
                   const struct ei_spark_order_form *order);
 
 /* keep.c: the DataFrames of persist() */
+void ei_spark_lasting_add(struct ei_spark_session *s, const struct ei_spark_scan *scan);
+struct ei_spark_scan *ei_spark_lasting_copy(const struct ei_spark_session *s, struct ei_arena *a);
 void ei_spark_persist(struct ei_spark_session *s, struct ei_pb relation);
 bool ei_spark_is_persisted(const struct ei_spark_session *s, struct ei_pb relation);
 /* relation NULL: all. */

@@ -157,3 +157,45 @@ void ei_spark_kept(struct ei_spark_door *d, struct ei_spark_session *s, struct e
     run(q, sql);
     free(sql);
 }
+
+/* ---- what inferSchema has found: a DataFrame keeps its types, as in Spark ---- */
+
+#define LASTING_BYTES_MAX (1u << 20) /* then all are learnt anew */
+
+static const char *copy_text(struct ei_arena *a, const char *text) {
+    return ei_arena_strndup(a, text, strlen(text));
+}
+
+static struct ei_spark_scan *copy_scan(struct ei_arena *a, const struct ei_spark_scan *from,
+                                       struct ei_spark_scan *next) {
+    struct ei_spark_scan *to = ei_arena_alloc(a, sizeof *to);
+    *to =
+        (struct ei_spark_scan){.next = next, .sql = copy_text(a, from->sql), .count = from->count};
+    to->names = ei_arena_calloc(a, from->count + 1, sizeof *to->names);
+    to->types = ei_arena_calloc(a, from->count + 1, sizeof *to->types);
+    for (size_t i = 0; i < from->count; i++) {
+        to->names[i] = copy_text(a, from->names[i]);
+        to->types[i] = copy_text(a, from->types[i]);
+    }
+    return to;
+}
+
+void ei_spark_lasting_add(struct ei_spark_session *s, const struct ei_spark_scan *scan) {
+    size_t bytes = 0;
+    if (s == NULL || strncmp(scan->sql, EI_SPARK_LASTING, strlen(EI_SPARK_LASTING)) != 0)
+        return;
+    for (const struct ei_spark_scan *at = s->lasting; at != NULL; at = at->next)
+        bytes += strlen(at->sql);
+    if (bytes > LASTING_BYTES_MAX) {
+        ei_arena_release(&s->lasting_memory);
+        s->lasting = NULL;
+    }
+    s->lasting = copy_scan(&s->lasting_memory, scan, s->lasting);
+}
+
+struct ei_spark_scan *ei_spark_lasting_copy(const struct ei_spark_session *s, struct ei_arena *a) {
+    struct ei_spark_scan *all = NULL;
+    for (const struct ei_spark_scan *at = s->lasting; at != NULL; at = at->next)
+        all = copy_scan(a, at, all);
+    return all;
+}

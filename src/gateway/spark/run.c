@@ -258,6 +258,27 @@ static void next(struct run *x);
 static void go_on(struct run *x);
 static void start(struct run *x, enum phase phase, const char *sql);
 
+/* A table that is not there, or a csv file whose lines differ in length. */
+static bool misses(const struct run *x) {
+    return x->phase == DESCRIBE && x->plan.may_miss &&
+           (x->error.code == EI_NOT_FOUND ||
+            (x->error.code == EI_INVALID && strstr(x->sql, " FROM read_csv(") != NULL));
+}
+
+/* The fast way has failed before anything was sent or changed: true if there is a slower one. */
+static bool widen(struct run *x) {
+    const char *why = x->error.text;
+    bool *way =
+        strstr(why, "Overflow in") != NULL && strstr(why, "DECIMAL(18)") != NULL ? &x->ask.wide
+        : strstr(why, "null_padding=true") != NULL || strstr(why, "ignore_errors=true") != NULL
+            ? &x->ask.ragged
+            : NULL;
+    if (way == NULL || *way || x->opened || (x->phase == WRITE && x->done > 0))
+        return false;
+    *way = true;
+    return true;
+}
+
 static void gone(void *data) {
     struct run *x = data;
     struct ei_spark_fail f;
@@ -274,8 +295,11 @@ static void gone(void *data) {
     } else if (instead != NULL && x->error.code != EI_NOT_FOUND && strcmp(x->sql, instead) != 0) {
         x->failed = false;
         start(x, WRITE, instead);
-    } else if (x->failed &&
-               !(x->phase == DESCRIBE && x->plan.may_miss && x->error.code == EI_NOT_FOUND)) {
+    } else if (x->failed && !misses(x) && widen(x)) {
+        x->failed = false;
+        x->keeping = NULL;
+        next(x);
+    } else if (x->failed && !misses(x)) {
         ei_spark_fail_from(&f, &x->error);
         finish(x, &f);
         release(x);
@@ -283,6 +307,7 @@ static void gone(void *data) {
         x->failed = false;
         x->learning->next = x->scans;
         x->scans = x->learning;
+        ei_spark_lasting_add(ei_spark_session_find(x->door, x->client_id), x->learning);
         next(x);
     } else if (x->phase == WRITE) {
         x->done++;
@@ -640,6 +665,7 @@ void ei_spark_run(struct ei_spark_door *d, struct ei_spark_session *s, struct ei
                                                                           .directory = d->directory,
                                                                           .settings = &zone,
                                                                           .setting_count = 1});
+    x->scans = ei_spark_lasting_copy(s, &x->arena);
     x->stream = ei_spark_stream_open(d, call, order, s->id, &LISTENER, x);
     next(x);
 }
