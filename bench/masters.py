@@ -158,9 +158,8 @@ def timed_query(cluster, kill_after=None):
 
 def leader_killed_in_query(report, options):
     """Each trial stands between two queries that nothing happens to; their mean is what it would have taken."""
-    with tempfile.TemporaryDirectory(prefix="eider-bench-") as home, \
-            Cluster(workers=2, cores=1, options=("--masters", "3")) as cluster:
-        directory = os.path.abspath(options.tpch_data or home)
+    with Cluster(workers=2, cores=1, options=("--masters", "3")) as cluster:
+        directory = os.path.join(options.data, f"sf{min(options.scale, QUERY_SCALE):g}")
         tpch.make_data(directory, min(options.scale, QUERY_SCALE))
         tpch.define(cluster, directory)
         wanted = timed_query(cluster)[1]

@@ -27,7 +27,8 @@ from programs import programs  # noqa: E402
 from scheduler import scheduler  # noqa: E402
 from tasks import tasks  # noqa: E402
 from exchange import exchange  # noqa: E402
-from tpch import tpch  # noqa: E402
+from speed import peers, pyspark, tpch_and_scans  # noqa: E402
+from strain import cables, crowd, worker_killed  # noqa: E402
 
 FLIGHT_QUERIES = {
     "delay by hour": f"SELECT hour(date) AS h, count(*) AS n, avg(delay) AS a, max(delay) AS m FROM '{FLIGHTS}' "
@@ -221,7 +222,8 @@ def flights(report, options):
                       times["duckdb, open already"], None, True)
 
 
-PARTS = [cold_start, warm_and_idle, ip_count, flights, tasks, scheduler, programs, keys, mapreduce, exchange, tpch,
+PARTS = [cold_start, warm_and_idle, ip_count, flights, tasks, scheduler, programs, keys, mapreduce, exchange,
+         tpch_and_scans, worker_killed, cables, crowd, peers, pyspark,
          leader_killed, leader_killed_in_query, leading_machine_lost, history]
 
 
@@ -240,9 +242,12 @@ def main():
         options.runs, options.log_mb, options.sort_gb, options.scale = 3, 100, 0.5, 1
     options.make_log = make_log
     report = Report()
-    for part in PARTS:
-        if options.only in part.__name__:
-            part(report, options)
+    with tempfile.TemporaryDirectory(prefix="eider-bench-") as home:
+        options.data = os.path.abspath(options.tpch_data or home)
+        os.makedirs(options.data, exist_ok=True)
+        for part in PARTS:
+            if options.only in part.__name__:
+                part(report, options)
     if options.output == "json":
         print(json.dumps({"cores": os.cpu_count(), "results": report.rows}, indent=1))
     else:

@@ -1,6 +1,7 @@
 """TPC-H: the 22 queries against one DuckDB with 2 threads, answers compared. The data is made by PyPI's
 tpchgen-cli (bench/peers/setup.sh installs it), or, where that is missing, by the SQL of
-tests/oracle/data.py, which has the same shape. A part of bench/run.py; alone:
+tests/oracle/data.py, which has the same shape. bench/speed.py has the figures; this shows
+processor times and memory of each query, after a warm-up:
 
   bench/tpch.py [--sf N] [--runs N] [--only 1,5,9] [--data DIR] [--workers N] [--no-duckdb]
 """
@@ -125,24 +126,6 @@ def measure(cluster, directory, numbers, runs, with_duckdb=True):
 
 def ratios(times):
     return times[0] / times[2], times[1] / max(times[3], 0.01)
-
-
-def tpch(report, options):
-    scale = options.scale
-    with tempfile.TemporaryDirectory(prefix="eider-bench-") as home:
-        directory = os.path.abspath(options.tpch_data) if options.tpch_data else home
-        make_data(directory, scale)
-        with Cluster(workers=2, cores=1) as cluster:
-            define(cluster, directory)
-            found, memory = measure(cluster, directory, range(1, 23), min(options.runs, 3))
-            spilled = spilled_bytes(cluster)
-    for n, times in found.items():
-        report.add(f"TPC-H SF{scale:g} query {n}: to a DuckDB that is open already", ratios(times)[0], "x", 1.6, True)
-    total = ratios([sum(x) for x in zip(*found.values())])
-    report.add(f"TPC-H SF{scale:g}, all 22: to a DuckDB that is open already", total[0], "x", 1.15, True)
-    report.add(f"TPC-H SF{scale:g}, all 22: processor time, to that of a process of DuckDB", total[1], "x", None, True)
-    report.add(f"TPC-H SF{scale:g}: most memory of an executor, with what it maps", memory / 1e9, "GB", None)
-    report.add(f"TPC-H SF{scale:g}: spilled to disk", spilled / 1e9, "GB", None)
 
 
 def main():

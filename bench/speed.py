@@ -1,0 +1,109 @@
+"""Parts of bench/run.py: suites of queries beside one open DuckDB, and beside other systems."""
+import contextlib
+import math
+import statistics
+import sys
+from typing import Any, Optional
+
+import suites
+import systems
+from harness import FLIGHTS, Cluster, sort_key
+from test_zookeeper import free_port
+
+GOALS = {"TPC-H SF1": 0.95, "TPC-H SF10": 0.80, "grouped scans": 1.05}
+Times = list[list[float]]  # by round and query; NaN: no right answer
+
+
+def agree(got: Optional[systems.Rows], wanted: systems.Rows) -> bool:
+    """Other systems keep other numbers of digits."""
+    def alike(a: Optional[str], b: Optional[str]) -> bool:
+        try:
+            return a == b or math.isclose(float(a or ""), float(b or ""), rel_tol=1e-9, abs_tol=1e-4)
+        except ValueError:
+            return False
+    return got is not None and len(got) == len(wanted) and all(
+        len(x) == len(y) and all(map(alike, x, y))
+        for x, y in zip(sorted(got, key=sort_key), sorted(wanted, key=sort_key)))
+
+
+def contest(queries: list[str], asks: dict[str, systems.Ask], rounds: int) -> dict[str, Times]:
+    """Each query goes to all systems in turn. The first one's answer counts."""
+    times: dict[str, Times] = {name: [[] for _ in range(rounds)] for name in asks}
+    for number in range(rounds):
+        for sql in queries:
+            wanted = None
+            for name, ask in asks.items():
+                took, rows = ask(sql)
+                wanted = rows if wanted is None else wanted
+                right = wanted is not None and agree(rows, wanted)
+                if not right and name.startswith("Eider"):
+                    sys.exit(f"bench: {name} has another answer to {sql}")
+                times[name][number].append(took if right else math.nan)
+    return times
+
+
+def repeated(times: Times) -> list[float]:
+    """From the third round on, or the last one."""
+    return [statistics.median(query) for query in zip(*(times[2:] or times[-1:]))]
+
+
+def all_suites(options: Any) -> list[suites.Suite]:
+    return [suites.scans(options.data)] + [suites.tpch_at(options.data, s) for s in sorted({1, options.scale})]
+
+
+def tpch_and_scans(report: Any, options: Any) -> None:
+    totals = []
+    for suite in all_suites(options):
+        with systems.duckdb(suite) as one, systems.eider(suite) as usual, \
+                systems.eider(suite, EIDER_HOT_PERCENT="0") as cold:
+            times = contest(suite.queries, {"DuckDB": one, "Eider": usual, "Eider, files": cold}, min(options.runs, 5))
+        theirs, ours, files = map(repeated, times.values())
+        for number, name in enumerate(("first", "second")[:options.runs]):
+            report.add(f"{suite.name}, {name} round: to an open DuckDB",
+                       sum(times["Eider"][number]) / sum(times["DuckDB"][number]), "x")
+        report.add(f"{suite.name}, repeated: to an open DuckDB", sum(ours) / sum(theirs), "x", GOALS.get(suite.name))
+        report.add(f"{suite.name}, repeated, no hot columns: the same", sum(files) / sum(theirs), "x")
+        worst = max(a / b for a, b in zip(ours, theirs))
+        for number, (a, b) in enumerate(zip(ours, theirs), 1):
+            if a / b >= min(worst, 1.3):
+                report.add(f"{suite.name}, query {number}: {a * 1000:.0f} to {b * 1000:.0f} ms", a / b, "x", 1.3)
+        totals.append(sum(files))
+    if options.scale > 1:
+        report.add(f"TPC-H, no hot columns: a row at SF{options.scale:g} to one at SF1",
+                   totals[2] / options.scale / totals[1], "x", 1.1)
+
+
+def peers(report: Any, options: Any) -> None:
+    for suite in all_suites(options):
+        with contextlib.ExitStack() as stack:
+            asks = {"DuckDB": stack.enter_context(systems.duckdb(suite)),
+                    "Eider": stack.enter_context(systems.eider(suite))}
+            for kind in ("spark", "sail", "polars"):
+                if python := systems.python_of(kind):
+                    asks[kind] = stack.enter_context(systems.peer(suite, python, kind))
+            times = contest(suite.queries, asks, 3)
+        for kind in list(asks)[2:]:
+            for name, at in (("first", 0), ("third", 2)):
+                both = [(a, b) for a, b in zip(times["Eider"][at], times[kind][at]) if not math.isnan(b)]
+                report.add(f"{suite.name}, {name} round: {kind} to Eider (wins {sum(b < a for a, b in both)} of "
+                           f"{len(both)})", sum(b for _, b in both) / (sum(a for a, _ in both) or math.nan), "x")
+
+
+def pyspark(report: Any, options: Any) -> None:
+    """The same programs by the same package, on Eider and on Apache Spark."""
+    python, port, suite = systems.python_of("spark"), free_port(), suites.tpch_at(options.data, 1)
+    if python is None:
+        return
+    with Cluster(workers=2, cores=1, options=["--spark-port", str(port)]) as cluster, \
+            systems.peer(suite, python, f"sc://localhost:{port}") as door:
+        times = contest(suite.queries, {"Eider": systems.command_of(cluster, suite), "Eider's door": door}, 5)
+        command, through = (sum(repeated(t)) for t in times.values())
+        report.add("TPC-H SF1 by spark.sql(): to `eider sql`", through / command, "x", 1.05)
+        report.add("PySpark: a new session, to its first answer",
+                   statistics.median(door("session")[0] for _ in range(9)) * 1000, "ms", 100)
+        with systems.peer(suite, python, "spark") as spark:
+            times = contest([f"frame {n}" for n in range(1, 23)] + [f"pandas {FLIGHTS}"],
+                            {"Spark": spark, "Eider": door}, 3)
+    theirs, ours = map(repeated, times.values())
+    report.add("TPC-H SF1 as DataFrames: Spark to Eider", sum(theirs[:-1]) / sum(ours[:-1]), "x", 5, False)
+    report.add("3,000,000 rows to pandas: Spark to Eider", theirs[-1] / ours[-1], "x", 1, False)

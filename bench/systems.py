@@ -1,0 +1,78 @@
+"""Systems that answer the queries of a suite, each with 2 cores. All answer (seconds, rows as texts)."""
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import time
+from typing import Any, Callable, Iterator, Optional
+from unittest import mock
+
+from suites import Suite
+
+from harness import Cluster, parse_csv
+from oracle import Oracle
+
+PEERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "peers")
+Rows = list[tuple[Optional[str], ...]]
+Ask = Callable[[str], tuple[float, Optional[Rows]]]  # no rows: it cannot run this query
+
+
+def command_of(cluster: Any, suite: Suite) -> Ask:
+    """The whole `eider sql`, from start to exit."""
+    def ask(sql: str) -> tuple[float, Rows]:
+        begin = time.perf_counter()
+        done = cluster.cli("sql", "-o", "csv", sql, timeout=900)
+        took = time.perf_counter() - begin
+        if done.returncode != 0:
+            sys.exit(f"bench: {sql} fails: {done.stderr}")
+        return took, parse_csv(done.stdout)[1:]
+    for name, files in suite.tables.items():
+        ask(f"CREATE OR REPLACE EXTERNAL TABLE {name} AS FROM '{files}'")
+    return ask
+
+
+@contextlib.contextmanager
+def eider(suite: Suite, **environment: str) -> Iterator[Ask]:
+    with contextlib.ExitStack() as stack:
+        with mock.patch.dict(os.environ, environment):
+            cluster = stack.enter_context(Cluster(workers=2, cores=1))
+        yield command_of(cluster, suite)
+
+
+@contextlib.contextmanager
+def duckdb(suite: Suite) -> Iterator[Ask]:
+    """One that stays open."""
+    def ask(sql: str) -> tuple[float, Rows]:
+        begin = time.perf_counter()
+        one.run(sql)
+        took = time.perf_counter() - begin
+        if sql not in answers:
+            answers[sql] = one.ask(sql.rstrip(";")).rows
+        return took, answers[sql]
+    answers: dict[str, Rows] = {}
+    with contextlib.closing(Oracle(threads=2, seconds=900)) as one:
+        for name, files in suite.tables.items():
+            one.run(f"CREATE VIEW {name} AS FROM '{files}'")
+        yield ask
+
+
+def python_of(environment: str) -> Optional[str]:
+    path = os.path.join(PEERS, "build", environment, "bin", "python")
+    if not os.path.exists(path):
+        print(f"  {environment} is left out: run bench/peers/setup.sh", file=sys.stderr)
+    return path if os.path.exists(path) else None
+
+
+@contextlib.contextmanager
+def peer(suite: Suite, python: str, kind: str) -> Iterator[Ask]:
+    """peers/serve.py, in the Python that has its packages."""
+    def ask(sql: str) -> tuple[float, Optional[Rows]]:
+        assert process.stdin and process.stdout
+        print(json.dumps(sql), file=process.stdin, flush=True)
+        took, rows = json.loads(process.stdout.readline())
+        return took, None if rows is None else [tuple(row) for row in rows]
+    with subprocess.Popen([python, os.path.join(PEERS, "serve.py"), kind, json.dumps(suite.tables)],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        ask("SELECT 1")  # it has started, and takes no time from the others
+        yield ask
