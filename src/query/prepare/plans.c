@@ -3,8 +3,8 @@
 #include "query/engine.h"
 #include "base/mem.h"
 #include "duck/memo.h"
+#include "pki/pki.h"
 
-#include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,7 +39,7 @@ static void put_relation(struct ei_buf *b, const struct ei_plan_relation *r) {
 char *ei_plans_question(const struct ei_binder *b, const char *sql, const char *named) {
     const struct ei_prepare_input *in = ei_binder_input(b);
     struct ei_buf all = {0};
-    unsigned char sum[SHA256_DIGEST_LENGTH];
+    char sum[65];
     if (ei_binder_looks(b))
         return NULL;
     ei_buf_printf(&all, "%u %zu ", in->catalog == NULL ? 0 : in->catalog->slots,
@@ -53,11 +53,9 @@ char *ei_plans_question(const struct ei_binder *b, const char *sql, const char *
     }
     for (size_t i = 0; ei_binder_relation(b, i) != NULL; i++)
         put_relation(&all, ei_binder_relation(b, i));
-    (void)SHA256((const unsigned char *)all.data, all.len, sum);
+    ei_token_sha256(all.data, all.len, sum);
     ei_buf_clear(&all);
-    ei_buf_puts(&all, "plan ");
-    for (size_t i = 0; i < sizeof sum; i++)
-        ei_buf_printf(&all, "%02x", sum[i]);
+    ei_buf_printf(&all, "plan %s", sum);
     return ei_buf_steal(&all);
 }
 
