@@ -345,7 +345,7 @@ void ei_worker_kill_tasks(struct worker *w, const Eider__V1__KillTasks *m) {
     for (size_t i = 0; m->epoch == w->master.epoch && i < m->n_ids; i++) {
         const Eider__V1__AttemptId *id = m->ids[i];
         struct work *a = find_attempt(h, id->job, id->stage, id->task, id->attempt);
-        if (a == NULL || a->ended)
+        if (a == NULL || a->ended || m->if_waiting) /* here each one begins at once */
             continue;
         a->stopped = true;
         at(W.now + between(0, 100 * MS), &h->p, on_end, h, (uint64_t)(uintptr_t)a);
