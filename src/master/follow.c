@@ -157,7 +157,11 @@ static void on_answer(void *data, const ProtobufCMessage *body, const struct ei_
         tell_alive(f);
     }
     if (!f->taken && refused.code == EI_NOT_LEADER) {
-        doubt(f);
+        /* whom it names is asked next, not once more the one that the log names */
+        const char *logged = where(f->master);
+        bool named = reply->leader != NULL && reply->leader[0] != '\0';
+        if (!named || logged == NULL || strcmp(logged, f->address) == 0)
+            doubt(f);
         if (f->known.count > 0)
             ei_masters_turn(&f->known, reply->leader);
         ei_conn_close(f->conn);
