@@ -30,17 +30,6 @@ static bool is_foldable(struct ei_plan_ctx *ctx, struct json_object *leaf) {
     return ei_plan_is_streaming(ctx, q);
 }
 
-static bool find_subquery(void *found, struct json_object *node) {
-    *(bool *)found |= ei_tree_is_subquery(node);
-    return !*(bool *)found;
-}
-
-static bool has_subquery(struct json_object *e) {
-    bool found = false;
-    ei_tree_walk(e, find_subquery, &found);
-    return found;
-}
-
 /* ---- conditions that may fail on rows which the subquery holds back ---- */
 
 /* The column of the leaf's own tables that the node names, or NULL. */
@@ -133,7 +122,8 @@ static void fold_leaf(struct folding *f, struct json_object *leaf, struct json_o
     f->leaf = leaf;
     if (!is_foldable(f->ctx, leaf) || has_full(from) || guards(f) ||
         (owner == NULL && where != NULL) ||
-        (owner != f->block && (is_join(from) || has_subquery(where) || !ei_plan_binds(f->ctx, q))))
+        (owner != f->block &&
+         (is_join(from) || ei_plan_subquery_in(where) != NULL || !ei_plan_binds(f->ctx, q))))
         return;
     ei_tree_walk(f->block, put_columns, leaf);
     struct json_object *own = ei_tree_get(owner, clause);
@@ -189,8 +179,8 @@ static bool find_gain(void *arg, struct json_object *node) {
         f->found |= is_foldable(f->ctx, ei_tree_get(node, "left")) ||
                     is_foldable(f->ctx, ei_tree_get(node, "right"));
     else if (where != NULL && is_foldable(f->ctx, from))
-        f->found |=
-            has_subquery(where) || is_join(ei_tree_get(ei_plan_query_of(from), "from_table"));
+        f->found |= ei_plan_subquery_in(where) != NULL ||
+                    is_join(ei_tree_get(ei_plan_query_of(from), "from_table"));
     return !f->found;
 }
 
