@@ -69,3 +69,10 @@ int ei_handle_register_table(duckdb_connection c, const char *name,
         return 0;
     return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function %s", name);
 }
+
+void *ei_handle_of_call(duckdb_bind_info info, enum ei_handle_kind kind) {
+    duckdb_value argument = duckdb_bind_get_parameter(info, 0);
+    void *found = ei_handle_get(kind, duckdb_get_uint64(argument));
+    duckdb_destroy_value(&argument);
+    return found;
+}

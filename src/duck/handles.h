@@ -19,5 +19,7 @@ int ei_handle_register_table(duckdb_connection c, const char *name,
                              duckdb_table_function_bind_t bind, duckdb_table_function_init_t init,
                              duckdb_table_function_init_t local_init,
                              duckdb_table_function_t function, struct ei_error *e);
+/* While such a function is bound: what its number stands for, or NULL. */
+void *ei_handle_of_call(duckdb_bind_info info, enum ei_handle_kind kind);
 
 #endif

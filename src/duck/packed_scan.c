@@ -19,9 +19,7 @@ struct scan {
 };
 
 static void packed_bind(duckdb_bind_info info) {
-    duckdb_value argument = duckdb_bind_get_parameter(info, 0);
-    struct ei_packed_table *t = ei_handle_get(EI_HANDLE_PACKED, duckdb_get_uint64(argument));
-    duckdb_destroy_value(&argument);
+    struct ei_packed_table *t = ei_handle_of_call(info, EI_HANDLE_PACKED);
     if (t == NULL) {
         duckdb_bind_set_error(info, "eider_packed is not for use in SQL");
         return;

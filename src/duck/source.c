@@ -129,9 +129,7 @@ static int open_parts(struct ei_duck_source *s, const struct ei_exchange_part *p
 /* ---- the table function ---- */
 
 static void source_bind(duckdb_bind_info info) {
-    duckdb_value argument = duckdb_bind_get_parameter(info, 0);
-    struct ei_duck_source *s = ei_handle_get(EI_HANDLE_SOURCE, duckdb_get_uint64(argument));
-    duckdb_destroy_value(&argument);
+    struct ei_duck_source *s = ei_handle_of_call(info, EI_HANDLE_SOURCE);
     if (s == NULL) {
         duckdb_bind_set_error(info, "eider_exchange is not for use in SQL");
         return;
