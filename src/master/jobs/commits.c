@@ -38,6 +38,7 @@ struct ei_committing {
     bool answered;    /* ... with: */
     uint64_t rows;
     char lost[64];         /* INPUT_LOST: the worker that has them, "" = all */
+    bool known_lost;       /* ... nobody was asked: only those that are gone already */
     struct ei_error error; /* also why it is asked again */
 };
 
@@ -117,8 +118,11 @@ static void lists_lost(struct ei_master *m, const struct ei_job *job,
                                    .now_us = ei_now_us(),
                                    .node = c->node,
                                    .u.input_lost = {c->id, c->id.stage - 1, lost, 0}};
+    Eider__V1__Output there;
     for (uint32_t t = 0; t < lists->task_count; t++)
-        if (lists->tasks[t].attempt != 0 && is_at(job, &lists->tasks[t], c->lost))
+        if (lists->tasks[t].attempt != 0 &&
+            (c->known_lost ? !ei_task_to_output(m, lists, t, &there)
+                           : is_at(job, &lists->tasks[t], c->lost)))
             lost[event.u.input_lost.lost_count++] =
                 (struct ei_attempt){job->id, c->id.stage - 1, t, lists->tasks[t].attempt};
     ei_master_step(m, &event);
@@ -195,7 +199,8 @@ static void ask(struct ei_master *m, const struct ei_job *job, struct ei_committ
     for (uint32_t t = 0; t < lists->task_count; t++)
         if (ei_task_to_output(m, lists, t, &outputs[t]))
             files.results[files.n_results++] = &outputs[t];
-    if (files.n_results == lists->task_count) {
+    c->known_lost = files.n_results < lists->task_count;
+    if (!c->known_lost) {
         struct call *call = ei_malloc(sizeof *call);
         *call = (struct call){m, job->id, ++m->jobs->commit_calls};
         c->call = call->number;
