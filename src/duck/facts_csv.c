@@ -309,6 +309,10 @@ static void sniff_files(struct ei_facts *f, struct seen *s) {
 /* A line with another number of fields makes DuckDB take all of it for one column. */
 static int odd_line(const struct ei_facts *f, const struct ei_csv_layout *layout,
                     struct ei_error *e) {
+    if (layout->odd_blank)
+        return ei_fail(e, EI_INVALID,
+                       "%s, line %zu holds nothing but spaces; ignore_errors=true leaves it out",
+                       f->files[0].path, layout->odd_line);
     bool less = layout->odd_fields < layout->fields;
     return ei_fail(e, EI_INVALID, "%s, line %zu: %zu field%s, where the others have %zu; %s",
                    f->files[0].path, layout->odd_line, layout->odd_fields,
@@ -619,6 +623,7 @@ int ei_facts_csv(struct ei_facts *f, struct ei_error *e) {
         rc = check_types(f, &layout, &seen, e);
     if (rc == 0) {
         ei_facts_set_columns(f, &seen.columns);
+        ei_facts_csv_doubts(f, &seen.columns, &seen.sniffed[0]);
         ei_facts_estimate_rows(f);
         const char *skip = ei_facts_option(f, "skip");
         bool skips = skip != NULL && strcmp(skip, "0") != 0;

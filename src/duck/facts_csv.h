@@ -33,5 +33,15 @@ void ei_facts_csv_set_hints(struct ei_facts *f, const struct ei_csv_layout *layo
 int ei_facts_csv_types(struct ei_facts *f, const struct ei_rows *columns,
                        const struct ei_csv_sniffed *const *sniffed, const char **unclear,
                        struct ei_error *e);
+/* The user has set the column's type. */
+bool ei_facts_csv_is_given(const struct ei_facts *f, const char *name);
+/* The first lines, decompressed, as UTF-8 with x for what is not ASCII if they are wide. */
+int ei_facts_csv_head(const struct ei_facts *f, size_t file, struct ei_buf *head,
+                      const char **encoding, struct ei_error *e);
+/* Behind a byte order mark, lines that are skipped and the header. */
+size_t ei_facts_csv_begin(const struct ei_csv_sniffed *s, const char *data, size_t len);
+/* Fills f->out->doubts, from the first file. */
+void ei_facts_csv_doubts(struct ei_facts *f, const struct ei_rows *columns,
+                         const struct ei_csv_sniffed *s);
 
 #endif

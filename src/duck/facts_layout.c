@@ -17,9 +17,8 @@ static bool is_given(const struct ei_facts *f, const char *const *names) {
     return false;
 }
 
-/* The first lines, decompressed, as UTF-8 with x for what is not ASCII if they are wide. */
-static int read_head(const struct ei_facts *f, size_t file, struct ei_buf *head,
-                     const char **encoding, struct ei_error *e) {
+int ei_facts_csv_head(const struct ei_facts *f, size_t file, struct ei_buf *head,
+                      const char **encoding, struct ei_error *e) {
     Eider__V1__FileSlice slice = EIDER__V1__FILE_SLICE__INIT, *slices = &slice;
     slice.path = f->files[file].path;
     struct ei_text_blocks *blocks = ei_text_blocks_create(&slices, 1);
@@ -149,7 +148,7 @@ int ei_facts_csv_hints(struct ei_facts *f, struct ei_csv_layout *layout, struct 
         struct ei_buf head = {0};
         struct ei_csv_layout one = {0};
         const char *encoding;
-        int rc = read_head(f, i, &head, &encoding, e);
+        int rc = ei_facts_csv_head(f, i, &head, &encoding, e);
         if (rc == 0 && encoding != NULL && ei_facts_option(f, "encoding") == NULL) {
             f->wide = true;
             if (strcmp(encoding, "UTF-16LE") != 0)

@@ -67,7 +67,7 @@ void ei_facts_remember(const struct ei_facts *f, const char *question) {
             return;
     struct ei_buf b = {0};
     uint64_t numbers[] = {t->rows,          t->bytes, t->split_count, t->whole_reason != NULL,
-                          t->whole != NULL, t->apart};
+                          t->whole != NULL, t->apart, t->doubt_count};
     put(&b, numbers, sizeof numbers);
     put(&b, t->ranges, t->ranges == NULL ? 0 : t->input->n_columns * sizeof *t->ranges);
     put(&b, t->label, strlen(t->label));
@@ -77,6 +77,10 @@ void ei_facts_remember(const struct ei_facts *f, const char *question) {
         put_message(&b, &t->whole->base);
     for (size_t i = 0; i < t->split_count; i++)
         put_message(&b, &t->splits[i]->base);
+    for (size_t i = 0; i < t->doubt_count; i++) {
+        put(&b, t->doubts[i].column, strlen(t->doubts[i].column));
+        put(&b, t->doubts[i].sentence, strlen(t->doubts[i].sentence));
+    }
     ei_memo_put(f->memo, question, b.data, b.len);
     ei_buf_release(&b);
 }
@@ -88,6 +92,12 @@ static const uint8_t *take(const char **at, size_t *len) {
     *at = data + n;
     *len = n;
     return (const uint8_t *)data;
+}
+
+static char *take_text(const char **at) {
+    size_t len;
+    const char *text = (const char *)take(at, &len);
+    return ei_strndup(text, len);
 }
 
 static void *take_message(const char **at, const ProtobufCMessageDescriptor *type) {
@@ -105,7 +115,7 @@ bool ei_facts_recall(struct ei_facts *f, const char *question) {
         return false;
     const char *at = b.data;
     size_t len;
-    uint64_t numbers[6];
+    uint64_t numbers[7];
     memcpy(numbers, take(&at, &len), sizeof numbers);
     const uint8_t *ranges = take(&at, &len);
     if (len > 0) {
@@ -113,8 +123,7 @@ bool ei_facts_recall(struct ei_facts *f, const char *question) {
         memcpy(t->ranges, ranges, len);
     }
     t->apart = numbers[5];
-    const char *label = (const char *)take(&at, &len);
-    t->label = ei_strndup(label, len);
+    t->label = take_text(&at);
     const char *reason = (const char *)take(&at, &len);
     t->whole_reason = numbers[3] != 0 ? ei_strndup(reason, len) : NULL;
     t->rows = numbers[0];
@@ -126,6 +135,12 @@ bool ei_facts_recall(struct ei_facts *f, const char *question) {
     t->splits = ei_calloc(t->split_count, sizeof(void *));
     for (size_t i = 0; i < t->split_count; i++)
         t->splits[i] = take_message(&at, &eider__v1__split__descriptor);
+    t->doubt_count = numbers[6];
+    t->doubts = ei_calloc(t->doubt_count, sizeof *t->doubts);
+    for (size_t i = 0; i < t->doubt_count; i++) {
+        t->doubts[i].column = take_text(&at);
+        t->doubts[i].sentence = take_text(&at);
+    }
     ei_buf_release(&b);
     return true;
 }

@@ -45,8 +45,7 @@ static enum ei_csv_kind kind_of_format(const char *format, enum ei_csv_kind usua
                               : usual;
 }
 
-/* A type or format that the user has set stays. */
-static bool is_given(const struct ei_facts *f, const char *name) {
+bool ei_facts_csv_is_given(const struct ei_facts *f, const char *name) {
     static const char *const OPTIONS[] = {"types", "dtypes", "column_types"};
     for (size_t i = 0; i < EI_ARRAY_LEN(OPTIONS); i++) {
         const char *sql = ei_facts_option(f, OPTIONS[i]);
@@ -91,8 +90,7 @@ static struct guess *find(const struct guesses *g, const char *name) {
 
 /* ---- one file ---- */
 
-/* Behind a byte order mark, lines that are skipped and the header. */
-static size_t begin_of(const struct ei_csv_sniffed *s, const char *data, size_t len) {
+size_t ei_facts_csv_begin(const struct ei_csv_sniffed *s, const char *data, size_t len) {
     size_t at = len >= 3 && memcmp(data, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
     for (uint64_t i = 0; i < s->skip && at < len; i++) {
         const char *p = memchr(data + at, s->line_end, len - at);
@@ -195,7 +193,7 @@ static int look_at_blocks(struct ei_csv_check *c, bool any_bytes, const struct e
     bool first = true;
     *unclear = NULL;
     while ((more = next_block(blocks, &narrow, &block, e)) == 1) {
-        size_t begin = first ? begin_of(s, block.data, block.len) : 0;
+        size_t begin = first ? ei_facts_csv_begin(s, block.data, block.len) : 0;
         first = first && block.len == 0;
         size_t foreign = any_bytes ? block.len : find_foreign(block.data, block.len);
         if (foreign < block.len) {
@@ -341,8 +339,9 @@ int ei_facts_csv_types(struct ei_facts *f, const struct ei_rows *columns,
         struct guess *guess = &g.all[i];
         guess->name = ei_rows_at(columns, i, 0);
         guess->type = ei_rows_at(columns, i, 1);
-        guess->kind = is_given(f, guess->name) ? EI_CSV_TEXT : kind_of(f, sniffed[0], guess->type);
-        if (strcmp(guess->type, "VARCHAR") == 0 && !is_given(f, guess->name) &&
+        guess->kind = ei_facts_csv_is_given(f, guess->name) ? EI_CSV_TEXT
+                                                            : kind_of(f, sniffed[0], guess->type);
+        if (strcmp(guess->type, "VARCHAR") == 0 && !ei_facts_csv_is_given(f, guess->name) &&
             may_have_commas(f, sniffed[0]))
             guess->kind = EI_CSV_COMMA;
     }

@@ -335,6 +335,11 @@ void ei_table_facts_destroy(struct ei_table_facts *f) {
     if (f->whole != NULL)
         eider__v1__split__free_unpacked(f->whole, NULL);
     eider__v1__table_input__free_unpacked(f->input, NULL);
+    for (size_t i = 0; i < f->doubt_count; i++) {
+        free(f->doubts[i].column);
+        free(f->doubts[i].sentence);
+    }
+    free(f->doubts);
     free(f->ranges);
     free(f->whole_reason);
     free(f->label);

@@ -29,6 +29,11 @@ struct ei_table_call {
     void *data;
 };
 
+/* A sentence for who uses the column, or with "" the table. */
+struct ei_table_doubt {
+    char *column, *sentence;
+};
+
 /* Everything owned. */
 struct ei_table_facts {
     char *label;                  /* for people: "flights-3m.parquet", "access.log.gz and 3 more" */
@@ -42,6 +47,8 @@ struct ei_table_facts {
     struct ei_range *ranges; /* by column; NULL: of none */
     bool hides_filename;     /* for the binder: its column filename is not in SELECT * */
     size_t apart;            /* a column each of whose values is in one split only, from 1; or 0 */
+    struct ei_table_doubt *doubts;
+    size_t doubt_count;
 };
 
 /* Is it one of the functions that ei_table_facts_load understands (any case)? */

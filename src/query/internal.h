@@ -21,6 +21,7 @@
 
 #define EI_BROADCAST_LIMIT_BYTES (16u << 20)
 #define EI_QUERIES_MAX 1000
+#define EI_DOUBTS_MAX 5
 
 struct ei_functions;
 
@@ -252,6 +253,8 @@ struct ei_prepared {
     struct ei_setting setting; /* SET: what holds from now on; owned; name NULL: nothing new */
     bool has_rows;
     struct ei_local_rows rows;
+    char *doubts[EI_DOUBTS_MAX]; /* about how its files are read: warnings of the answer */
+    size_t doubt_count;
 };
 int ei_prepare(const struct ei_prepare_input *in, struct ei_prepared *out, struct ei_error *e);
 /* The text of a statement that came as a tree, which goes. *sql is replaced. */
@@ -465,6 +468,8 @@ duckdb_connection ei_binder_connection(struct ei_binder *b);
 const struct ei_plan_relation *ei_binder_relation(const struct ei_binder *b,
                                                   size_t i); /* or NULL */
 bool ei_binder_looks(const struct ei_binder *b);             /* functions of DuckDB look at files */
+/* Doubts about the loaded tables, and about those of their columns that the text names. */
+void ei_binder_doubts(const struct ei_binder *b, const char *sql, struct ei_prepared *out);
 /* Has one of the loaded tables of files a column of that name? */
 bool ei_binder_has_column(const struct ei_binder *b, const char *name);
 int ei_binder_to_sql(struct ei_binder *b, struct json_object *tree, char **sql, struct ei_error *e);

@@ -164,6 +164,7 @@ static void describe(const struct reading *r, struct ei_csv_layout *out) {
         if (r->records[i].fields != fields) {
             out->odd_line = r->records[i].line;
             out->odd_fields = r->records[i].fields;
+            out->odd_blank = out->odd_fields == 1 && r->records[i].filled == 0;
         }
 }
 

@@ -22,6 +22,7 @@ struct ei_csv_layout {
     size_t skip;     /* lines above the header */
     /* The first record with another number of fields than the header; 0: none. */
     size_t odd_line, odd_fields, fields;
+    bool odd_blank; /* it has nothing but spaces */
 };
 
 /* `head` is the begin of a file, whole lines: all of it if that is less than EI_CSV_HEAD_BYTES. A

@@ -55,6 +55,33 @@ def test_parquet_files_with_other_columns():
         assert rows(f"SELECT sum(a) AS a, max(b) AS b, max(c) AS c FROM {files}") == [("3.5", "y", "true")]
 
 
+def test_numbers_and_dates_that_are_text_are_said():
+    def warnings(values, query="SELECT max(v) FROM '{}'"):
+        path = write("doubt.csv", "k,v\n" + "".join(f"k{i},{v}\n" for i, v in enumerate(values)))
+        return [w.replace(path, "FILE") for w in CLUSTER.sql(query.format(path)).warnings]
+
+    for odd in ('"1,250.75"', "$40", "(3.10)", "n/a", "#DIV/0!", "7 %", "3.10-", "\u22125"):
+        said = warnings(["9.5", "10", odd])
+        shown = '"' + odd.strip('"') + '"'
+        assert len(said) == 1 and f'FILE: the column "v" is sorted and compared as text, not as numbers, because line 4 has {shown}' in said[0], said
+    for dates in (["3 Feb 2024", "11 Mar 2024"], ["01/02/2024", "03/04/2024"]):
+        said = warnings(dates)
+        assert len(said) == 1 and f'not as dates, because line 2 has "{dates[0]}"' in said[0], said
+    for meant in (["9.5", "10"], ["007", "120", "450"], ["10.0.0.1", "192.168.100.200"], ["a", "b", "3"], ["1.2.3", "1.10.0"]):
+        assert warnings(meant) == [], meant
+    assert warnings(["1", "2", "n/a"], "SELECT max(k) FROM '{}'") == []
+    assert warnings(["1", "2", "n/a"], "SELECT max(v) FROM read_csv('{}', types={{'v': 'VARCHAR'}})") == []
+
+
+def test_a_line_of_sums_and_one_of_spaces_are_said():
+    path = write("sums.csv", "shop,sold\nnorth,4\nsouth,5\nTotal,9\n")
+    answer = CLUSTER.sql(f"SELECT sum(sold)::INT FROM '{path}'")
+    assert answer.rows == [(18,)] and 'the last line begins with "Total"' in answer.warnings[0], answer.document
+    path = write("spaces.csv", "shop,sold,day\nnorth,4,1\n   \nsouth,5,2\neast,1,3\n")
+    assert "line 3 holds nothing but spaces" in CLUSTER.error(f"FROM '{path}'")[1]
+    assert rows(f"SELECT sum(sold) FROM read_csv('{path}', ignore_errors=true)") == [("10",)]
+
+
 def test_filename():
     write("names/a.csv", "id,x\n1,p\n2,q\n")
     write("names/b.json", '{"id": 3, "x": "r"}\n')

@@ -2,6 +2,7 @@
  */
 #include "base/mem.h"
 #include "text/csv_cut.h"
+#include "text/csv_doubts.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -53,6 +54,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
             wanted++;
         EI_ASSERT(cuts[i] == wanted);
     }
+    struct ei_csv_doubt doubts[3];
+    ei_csv_doubts(&d, text, len, doubts, EI_ARRAY_LEN(doubts));
+    for (size_t i = 0; i < EI_ARRAY_LEN(doubts); i++)
+        EI_ASSERT(doubts[i].value == NULL || doubts[i].value + doubts[i].value_len <= text + len);
+    (void)ei_csv_total(&d, text, len);
     free(starts);
     free(text);
     return 0;

@@ -117,6 +117,26 @@ bool ei_binder_has_column(const struct ei_binder *b, const char *name) {
     return false;
 }
 
+static bool is_in_word(char c) {
+    return isalnum((unsigned char)c) || c == '_';
+}
+
+static bool has_word(const char *sql, const char *word) {
+    for (const char *at = sql; (at = strcasestr(at, word)) != NULL; at++)
+        if ((at == sql || !is_in_word(at[-1])) && !is_in_word(at[strlen(word)]))
+            return true;
+    return false;
+}
+
+void ei_binder_doubts(const struct ei_binder *b, const char *sql, struct ei_prepared *out) {
+    for (size_t i = 0; i < b->count; i++) {
+        const struct ei_table_facts *t = b->tables[i].facts;
+        for (size_t k = 0; k < t->doubt_count && out->doubt_count < EI_DOUBTS_MAX; k++)
+            if (t->doubts[k].column[0] == '\0' || has_word(sql, t->doubts[k].column))
+                out->doubts[out->doubt_count++] = ei_strdup(t->doubts[k].sentence);
+    }
+}
+
 duckdb_connection ei_binder_connection(struct ei_binder *b) {
     struct ei_error later; /* what fails stays owed, and is told when a text is described */
     (void)need_user(b, &later);

@@ -22,6 +22,8 @@ void ei_prepared_release(struct ei_prepared *p) {
         eider__v1__job_spec__free_unpacked(p->spec, NULL);
     if (p->entry != NULL)
         eider__v1__catalog_entry__free_unpacked(p->entry, NULL);
+    for (size_t i = 0; i < p->doubt_count; i++)
+        free(p->doubts[i]);
     free(p->drop);
     free(p->rights);
     ei_table_write_destroy(p->table);
@@ -404,6 +406,7 @@ int ei_prepare(const struct ei_prepare_input *in, struct ei_prepared *out, struc
     if (rc == 0 && out->spec != NULL) {
         rc = ei_may_see(in, b, out->spec, e);
         name_job(in->sql, out->spec);
+        ei_binder_doubts(b, in->sql, out);
         finish_job(&s, out);
         if (in->submitted && out->after == EI_AFTER_WRITE && out->spec != NULL)
             rc = ei_commit_attach(in, out, e);

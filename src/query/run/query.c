@@ -198,6 +198,7 @@ static void hear(struct ei_query_host *g, const Eider__V1__JobUpdate *u) {
     case EIDER__V1__JOB_STATE__JOB_SUCCEEDED:
         q->job_finished = true;
         q->fetch_us = ei_now_us();
+        ei_answer_warnings(q, q->prepared.doubts, q->prepared.doubt_count);
         ei_answer_warnings(q, u->warnings, u->n_warnings);
         if (goes_on(q))
             ei_answer_count(q, u->n_stages > 0 ? u->stages[u->n_stages - 1]->rows_out : 0);
