@@ -154,9 +154,14 @@ static int run_one(struct session *s, const char *sql, size_t len, struct ei_err
     int rc;
     put_request(s, sql, len, &body);
     s->sequence++;
+    struct ei_result result = {0};
     for (unsigned tries = 1;; tries++) {
-        struct ei_result result;
-        ei_result_init(&result, s->form);
+        if (result.printed) {
+            ei_result_resume(&result);
+        } else {
+            ei_result_release(&result);
+            ei_result_init(&result, s->form);
+        }
         result.quiet = s->quiet;
         result.progress = s->progress;
         result.plain = s->explain && s->form == EI_OUTPUT_TABLE;
@@ -164,16 +169,16 @@ static int run_one(struct session *s, const char *sql, size_t len, struct ei_err
         rc = ei_result_ask(&result, s->client, "POST", path, &body, e);
         free(path);
         sent = sent || ei_http_client_sent(s->client);
-        bool again = rc != 0 && e->code == EI_UNREACHABLE && !interrupted && !result.printed;
+        bool again = rc != 0 && e->code == EI_UNREACHABLE && !interrupted && !result.differs;
         if (rc == 0)
             keep_settings(s, result.header);
-        ei_result_release(&result);
         if (!again || tries == AGAIN_MAX)
             break;
         ei_cluster_next_gateway(s->address);
         if (open_gateway(s, e) != 0)
             break;
     }
+    ei_result_release(&result);
     ei_buf_release(&body);
     return rc;
 }

@@ -1,5 +1,6 @@
 #include "cli/result.h"
 #include "cli/order.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "os/os.h"
 
@@ -24,6 +25,13 @@ void ei_result_release(struct ei_result *r) {
         ei_table_release(&r->table);
     json_object_put(r->header);
     r->header = NULL;
+}
+
+void ei_result_resume(struct ei_result *r) {
+    ei_buf_clear(&r->line);
+    r->repeated = (struct ei_result_sum){0};
+    r->error = (struct ei_error){0};
+    r->ended = false;
 }
 
 static void flush(struct ei_result *r) {
@@ -175,7 +183,7 @@ static void end_page(struct ei_result *r) {
 
 static int take_text_rows(struct ei_result *r, const char *p, struct ei_error *e) {
     size_t column = 0;
-    int depth = 0;
+    int depth = 1;
     while (p != NULL && *p != '\0') {
         if (*p == '[') {
             depth++;
@@ -200,16 +208,47 @@ static int take_text_rows(struct ei_result *r, const char *p, struct ei_error *e
     return p == NULL ? ei_fail(e, EI_CORRUPT, "the gateway's answer is not well-formed") : 0;
 }
 
-/* Typed rows go out as they came in: only the outer brackets are taken off. */
+/* Typed rows go out as they came in. */
 static void take_json_rows(struct ei_result *r, const char *rows, size_t len) {
-    while (len > 0 && (rows[len - 1] == '}' || rows[len - 1] == '\n'))
-        len--;
-    if (len <= 2)
-        return;
     if (!r->first_rows)
         ei_buf_putc(&r->out, ',');
     r->first_rows = false;
-    ei_buf_append(&r->out, rows + 1, len - 2);
+    ei_buf_append(&r->out, rows, len);
+}
+
+/* ---- an answer that goes on where another one was cut ---- */
+
+/* Rows with a comma behind each, however the gateway has put them into lines. */
+static void add_rows(struct ei_result_sum *sum, const char *rows, size_t len) {
+    sum->crc = ei_crc32c(ei_crc32c(sum->crc, rows, len), ",", 1);
+    sum->bytes += len + 1;
+}
+
+static int not_repeated(struct ei_result *r, struct ei_error *e) {
+    r->differs = true;
+    return ei_fail(e, EI_UNREACHABLE,
+                   "the gateway was lost before the result was complete, and the next one has the "
+                   "rows in another order: ask again, with ORDER BY it would have gone on");
+}
+
+/* `rows`: [...],[...] and the closing brackets of the line behind `len`. */
+static int take_rows(struct ei_result *r, const char *rows, size_t len, struct ei_error *e) {
+    if (r->repeated.bytes < r->taken.bytes) {
+        size_t known = (size_t)EI_MIN(r->taken.bytes - r->repeated.bytes - 1, (uint64_t)len);
+        add_rows(&r->repeated, rows, known);
+        if (r->repeated.bytes == r->taken.bytes && r->repeated.crc != r->taken.crc)
+            return not_repeated(r, e);
+        if (known == len)
+            return 0;
+        rows += known + 1;
+        len -= known + 1;
+    }
+    add_rows(&r->taken, rows, len);
+    r->repeated = r->taken;
+    if (r->form != EI_OUTPUT_JSON)
+        return take_text_rows(r, rows, e);
+    take_json_rows(r, rows, len);
+    return 0;
 }
 
 /* ---- the other lines ---- */
@@ -264,14 +303,11 @@ static int take_error(struct ei_result *r, const char *line, size_t len) {
 }
 
 static int take_line(struct ei_result *r, const char *line, size_t len, struct ei_error *e) {
-    static const char ROWS[] = "{\"rows\":";
-    if (len > sizeof ROWS && memcmp(line, ROWS, sizeof ROWS - 1) == 0) {
+    static const char ROWS[] = "{\"rows\":[";
+    const size_t around = sizeof ROWS - 1 + strlen("]}");
+    if (len >= around && memcmp(line, ROWS, sizeof ROWS - 1) == 0) {
         clear_progress(r);
-        int rc = 0;
-        if (r->form == EI_OUTPUT_JSON)
-            take_json_rows(r, line + sizeof ROWS - 1, len - (sizeof ROWS - 1));
-        else
-            rc = take_text_rows(r, line + sizeof ROWS - 1, e);
+        int rc = len > around ? take_rows(r, line + sizeof ROWS - 1, len - around, e) : 0;
         if (r->out.len > FLUSH_BYTES)
             flush(r);
         return rc;
@@ -282,15 +318,20 @@ static int take_line(struct ei_result *r, const char *line, size_t len, struct e
     if (!json_object_is_type(o, json_type_object)) {
         rc = ei_fail(e, EI_CORRUPT, "the gateway's answer is not well-formed");
     } else if (json_object_object_get_ex(o, "columns", &v)) {
-        r->header = json_object_get(o);
-        put_header(r, v);
+        if (r->header == NULL) {
+            r->header = json_object_get(o);
+            put_header(r, v);
+        }
     } else if (json_object_object_get_ex(o, "progress", &v)) {
         show_progress(r, v);
     } else if (json_object_object_get_ex(o, "waits", &v)) {
         clear_progress(r);
         ei_cli_say_waits(json_object_get_string(v));
     } else if (json_object_object_get_ex(o, "end", &v)) {
-        put_end(r, v);
+        if (r->repeated.bytes < r->taken.bytes)
+            rc = not_repeated(r, e);
+        else
+            put_end(r, v);
     } else if (json_object_object_get_ex(o, "error", &v)) {
         rc = take_error(r, line, len);
     }
@@ -355,11 +396,11 @@ int ei_result_ask(struct ei_result *r, struct ei_http_client *client, const char
         client, method, path, body != NULL ? "application/json" : NULL,
         body != NULL ? body->data : NULL, body != NULL ? body->len : 0, feed, &a, e);
     int rc = -1;
-    if (status < 0)
+    if (status < 0 && !r->differs)
         (void)ei_wrap(e, "the connection to the gateway was lost");
-    else if (status != 200)
+    else if (status >= 0 && status != 200)
         rc = ei_cluster_error(a.raw.data == NULL ? "" : a.raw.data, a.raw.len, status, e);
-    else
+    else if (status == 200)
         rc = finish(r, e);
     ei_buf_release(&a.raw);
     return rc;

@@ -24,6 +24,12 @@ struct ei_result {
     struct ei_table table;
     bool has_table, first_rows, ended, progress_shown;
     bool printed; /* something of the result */
+    /* All rows that came, as the gateway wrote them; and so far of the answer that repeats them. */
+    struct ei_result_sum {
+        uint64_t bytes;
+        uint32_t crc;
+    } taken, repeated;
+    bool differs; /* that one does not repeat them */
     size_t columns;
     struct json_object *header;
     unsigned long long rows;
@@ -37,5 +43,8 @@ void ei_result_release(struct ei_result *r);
  * failed or the answer was cut. `body` is JSON, or NULL. */
 int ei_result_ask(struct ei_result *r, struct ei_http_client *client, const char *method,
                   const char *path, const struct ei_buf *body, struct ei_error *e);
+/* After an answer that was cut when rows were printed: the next one to the same statement is
+ * printed from where that one ended. It fails unless it begins with the very same rows. */
+void ei_result_resume(struct ei_result *r);
 
 #endif

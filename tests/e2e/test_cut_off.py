@@ -143,6 +143,26 @@ def test_a_machine_is_cut_off():
                 os.kill(pid, signal.SIGCONT)
 
 
+def test_rows_go_on_where_the_lost_gateway_stopped():
+    def cut_short(cluster, form, query):
+        client = cluster.start("sql", "-o", form, query)
+        first = client.stdout.read(1000)  # the rest waits in the pipe and behind it
+        cluster.kill("gateway")
+        rest = client.stdout.read()
+        return client.wait(), first + rest, client.stderr.read()
+
+    count = 3_000_000
+    with Cluster(workers=1) as cluster:
+        query = f"SELECT x, 'row ' || x AS t FROM range({count}) r(x)"
+        code, text, said = cut_short(cluster, "csv", query)
+        assert code == 0 and text == "x,t\n" + "".join(f"{i},row {i}\n" for i in range(count)), (code, said, len(text))
+        code, text, said = cut_short(cluster, "json", query)
+        assert code == 0 and json.loads(text)["rows"] == [[i, f"row {i}"] for i in range(count)], (code, said)
+        code, text, said = cut_short(cluster, "csv", query + " ORDER BY random()")
+        lines = text.splitlines()
+        assert code == 3 and "rows in another order" in said and len(set(lines)) == len(lines) < count, (code, said)
+
+
 def test_executors_stand_still():
     with Cluster(workers=2) as cluster:
         def executors(state):
