@@ -1,6 +1,7 @@
 /* Finding a cluster and asking its master over REST. */
 #include "cli/client_file.h"
 #include "base/mem.h"
+#include "gateway/gateway.h"
 #include "os/os.h"
 
 #include <stdlib.h>
@@ -40,6 +41,8 @@ static int open_any(const struct ei_cluster_address *a, bool gateway, uint64_t c
                                                   : connect_ms,
                                patience_ms);
     target.silent_ms = list->count == 1 ? SILENT_ALONE_MS : SILENT_MS;
+    char *near = gateway && alone ? ei_path_join(a->data_dir, EI_GATEWAY_SOCKET) : NULL;
+    target.socket_path = near;
     int rc = -1;
     for (size_t i = 0, n = list->count; rc != 0 && i < n; i++) {
         char *address = ei_client_address(list);
@@ -53,6 +56,7 @@ static int open_any(const struct ei_cluster_address *a, bool gateway, uint64_t c
         }
         free(address);
     }
+    free(near);
     return rc;
 }
 

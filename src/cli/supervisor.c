@@ -112,6 +112,8 @@ static int start_child(struct supervisor *s, struct child *c, struct ei_error *e
     } else {
         add_argument(argv, &n, "--tokens", s->tokens_path);
     }
+    if (strcmp(c->role, "gateway") == 0)
+        add_argument(argv, &n, "--socket", s->socket_path);
     if (strcmp(c->role, "gateway") == 0 && s->spark_port != NULL)
         add_argument(argv, &n, "--spark-port", s->spark_port);
     argv[n] = NULL;
@@ -587,7 +589,9 @@ int ei_supervisor_main(int argc, char **argv) {
     s.pki_dir = ei_path_join(s.data_dir, "pki");
     s.tokens_path = ei_path_join(s.data_dir, "tokens");
     s.accounts_path = ei_path_join(s.data_dir, "accounts");
+    s.socket_path = ei_path_join(s.data_dir, EI_GATEWAY_SOCKET);
     int code = run(&s);
+    free(s.socket_path);
     free(s.pki_dir);
     free(s.host);
     free(s.tokens_path);

@@ -27,7 +27,7 @@ struct child {
 };
 
 struct supervisor {
-    char *data_dir, *pki_dir, *tokens_path, *accounts_path;
+    char *data_dir, *pki_dir, *tokens_path, *accounts_path, *socket_path;
     char *host;  /* address that all listen on */
     bool shared; /* processes on other machines may join: its identity stays */
     long masters, workers, cores, port, ui_port;

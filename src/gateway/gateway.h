@@ -5,6 +5,7 @@
 
 int ei_gateway_main(int argc, char **argv);
 /* Where gateways listen in clusters of several machines, unless told otherwise. */
+#define EI_GATEWAY_SOCKET "gateway.socket" /* in the directory of a cluster on this machine */
 #define EI_GATEWAY_PORT 7701
 
 #endif

@@ -33,7 +33,7 @@
 struct ei_gateway {
     uv_loop_t *loop;
     struct ei_tls *tls;
-    struct ei_server *server;
+    struct ei_server *server, *near; /* near: at socket_path, or NULL */
     struct ei_http_server *http;
     struct ei_query_host *queries; /* where statements are run */
     /* the master */
@@ -51,7 +51,7 @@ struct ei_gateway {
     uv_signal_t sigterm, sigint;
     struct ei_joined joined; /* with --join */
     char place[300], *host;  /* where it listens */
-    const char *name, *master_address, *data_dir, *pki_dir, *listen, *tokens;
+    const char *name, *master_address, *data_dir, *pki_dir, *listen, *tokens, *socket_path;
     char *tables_dir;
     int ready_fd;
     const char *spark_port; /* NULL: nobody is served there */

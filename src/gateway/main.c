@@ -110,6 +110,7 @@ static void on_stop(uv_signal_t *handle, int signal_number) {
     ei_master_link_stop(g);
     ei_worker_links_close(g);
     ei_server_close(g->server);
+    ei_server_close(g->near);
     ei_spark_door_stop(g->spark);
     uv_close((uv_handle_t *)&g->sigterm, NULL);
     uv_close((uv_handle_t *)&g->sigint, NULL);
@@ -127,6 +128,9 @@ static int listen_on(struct ei_gateway *g, struct ei_error *e) {
                                   .events = &CALLERS,
                                   .data = g,
                                   .http = g->http};
+    struct ei_server_options near = {.path = g->socket_path, .http = g->http, .plain_http = true};
+    if (near.path != NULL && ei_server_listen(&g->near, g->loop, &near, e) != 0)
+        ei_log(EI_LOG_INFO, "commands of this machine use the port: %s", e->text);
     return ei_server_listen(&g->server, g->loop, &o, e);
 }
 
@@ -247,67 +251,47 @@ static int settle(struct ei_gateway *g) {
                : lacking();
 }
 
-/* The same. */
+/* Where the value of an option goes that stays a text; NULL: it is another one. */
+static const char **text_option(struct ei_gateway *g, struct ei_join_source *from, int letter) {
+    const struct {
+        int letter;
+        const char **text;
+    } all[] = {{'n', &g->name},        {'p', &g->pki_dir},        {'d', &g->data_dir},
+               {'l', &g->listen},      {'m', &g->master_address}, {'t', &g->tokens},
+               {'j', &from->argument}, {'i', &from->file},        {'s', &g->spark_port},
+               {'S', &g->socket_path}};
+    for (size_t i = 0; i < EI_ARRAY_LEN(all); i++)
+        if (all[i].letter == letter)
+            return all[i].text;
+    return NULL;
+}
+
+/* 0, or the process's exit code. */
 static int parse_options(struct ei_gateway *g, int argc, char **argv) {
     static const struct option OPTIONS[] = {
-        {"name", required_argument, NULL, 'n'},
-        {"pki-dir", required_argument, NULL, 'p'},
-        {"data-dir", required_argument, NULL, 'd'},
-        {"listen", required_argument, NULL, 'l'},
-        {"master", required_argument, NULL, 'm'},
-        {"tokens", required_argument, NULL, 't'},
-        {"tables-dir", required_argument, NULL, 'T'},
-        {"ready-fd", required_argument, NULL, 'r'},
-        {"log-format", required_argument, NULL, 'f'},
-        {"join", required_argument, NULL, 'j'},
-        {"join-file", required_argument, NULL, 'i'},
-        {"spark-port", required_argument, NULL, 's'},
-        {NULL, 0, NULL, 0},
+        {"name", required_argument, NULL, 'n'},       {"pki-dir", required_argument, NULL, 'p'},
+        {"data-dir", required_argument, NULL, 'd'},   {"listen", required_argument, NULL, 'l'},
+        {"master", required_argument, NULL, 'm'},     {"tokens", required_argument, NULL, 't'},
+        {"tables-dir", required_argument, NULL, 'T'}, {"ready-fd", required_argument, NULL, 'r'},
+        {"log-format", required_argument, NULL, 'f'}, {"join", required_argument, NULL, 'j'},
+        {"join-file", required_argument, NULL, 'i'},  {"spark-port", required_argument, NULL, 's'},
+        {"socket", required_argument, NULL, 'S'},     {NULL, 0, NULL, 0},
     };
     struct ei_join_source from = {NULL, NULL};
     bool json = false;
     int o;
     while ((o = getopt_long(argc, argv, "", OPTIONS, NULL)) != -1) {
-        switch (o) {
-        case 'n':
-            g->name = optarg;
-            break;
-        case 'p':
-            g->pki_dir = optarg;
-            break;
-        case 'd':
-            g->data_dir = optarg;
-            break;
-        case 'l':
-            g->listen = optarg;
-            break;
-        case 'm':
-            g->master_address = optarg;
-            break;
-        case 't':
-            g->tokens = optarg;
-            break;
-        case 'T':
+        const char **text = text_option(g, &from, o);
+        if (text != NULL)
+            *text = optarg;
+        else if (o == 'T')
             g->tables_dir = ei_strdup(optarg);
-            break;
-        case 'r':
+        else if (o == 'r')
             g->ready_fd = (int)strtol(optarg, NULL, 10);
-            break;
-        case 'j':
-            from.argument = optarg;
-            break;
-        case 'i':
-            from.file = optarg;
-            break;
-        case 's':
-            g->spark_port = optarg;
-            break;
-        case 'f':
+        else if (o == 'f')
             json = strcmp(optarg, "json") == 0;
-            break;
-        default:
+        else
             return lacking();
-        }
     }
     ei_log_setup("gateway", EI_LOG_INFO, json);
     int rc = from.argument != NULL || from.file != NULL ? join_cluster(g, &from) : 0;

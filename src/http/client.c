@@ -20,6 +20,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #define READ_BYTES (64u << 10)
@@ -29,6 +30,7 @@
 
 struct ei_http_client {
     char *address, *token;
+    char *socket_path; /* not NULL: there is no TLS */
     uint64_t timeout_ms, silent_ms;
     int64_t connected_us;
     const struct ei_http_client *watched; /* of a probe: if that hears something, all is well */
@@ -37,8 +39,8 @@ struct ei_http_client {
     char type[TYPE_MAX]; /* of the response's content */
     bool is_type;        /* the header that is being read */
     SSL_CTX *ctx;
-    SSL *ssl; /* NULL = not connected */
-    int fd;
+    SSL *ssl;
+    int fd;      /* -1 = not connected */
     int status;  /* of the response that arrives */
     bool sent;   /* the last request, maybe in part */
     char *input; /* READ_BYTES */
@@ -175,6 +177,16 @@ static int connect_socket(struct ei_http_client *c, struct ei_error *e) {
     return result;
 }
 
+static int connect_path(struct ei_http_client *c, struct ei_error *e) {
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    (void)snprintf(to.sun_path, sizeof to.sun_path, "%s", c->socket_path);
+    c->connected_us = ei_now_us();
+    if (connect_one(c, (const struct sockaddr *)&to, sizeof to, e) == 0)
+        return 0;
+    disconnect(c);
+    return -1;
+}
+
 static int connect_tls(struct ei_http_client *c, struct ei_error *e) {
     if (connect_socket(c, e) != 0) {
         disconnect(c);
@@ -234,7 +246,12 @@ int ei_http_client_open(struct ei_http_client **out, const struct ei_http_target
     c->timeout_ms = t->connect_ms != 0 ? t->connect_ms : t->timeout_ms;
     c->fd = -1;
     c->input = ei_malloc(READ_BYTES);
-    if (make_context(c, t->ca_path, e) != 0 || connect_tls(c, e) != 0) {
+    c->socket_path = ei_strdup(t->socket_path);
+    if (c->socket_path != NULL && connect_path(c, e) != 0) {
+        free(c->socket_path);
+        c->socket_path = NULL;
+    }
+    if (c->fd < 0 && (make_context(c, t->ca_path, e) != 0 || connect_tls(c, e) != 0)) {
         ei_http_client_close(c);
         return -1;
     }
@@ -255,6 +272,7 @@ void ei_http_client_close(struct ei_http_client *c) {
         OPENSSL_cleanse(c->token, strlen(c->token));
     free(c->token);
     free(c->address);
+    free(c->socket_path);
     free(c->input);
     free(c);
 }
@@ -279,7 +297,22 @@ const char *ei_http_client_type(const struct ei_http_client *c) {
 
 #define BYTES_A_KEY (64ull << 30) /* then both sides take new ones: see rpc/tls.c */
 
+static int send_plain(struct ei_http_client *c, const char *data, size_t n, struct ei_error *e) {
+    while (n > 0) {
+        ssize_t written = send(c->fd, data, n, MSG_NOSIGNAL);
+        if (written < 0 && errno != EAGAIN && errno != EINTR)
+            return 0; /* as below: the reader tells */
+        if (written < 0 && wait_for(c, POLLOUT, "did not take the request", e) != 0)
+            return -1;
+        data += EI_MAX(written, 0);
+        n -= (size_t)EI_MAX(written, 0);
+    }
+    return 0;
+}
+
 static int send_all(struct ei_http_client *c, const char *data, size_t n, struct ei_error *e) {
+    if (c->socket_path != NULL)
+        return send_plain(c, data, n, e);
     while (n > 0) {
         size_t written = 0;
         ERR_clear_error();
@@ -305,7 +338,8 @@ static int send_request(struct ei_http_client *c, const char *method, const char
                         const char *content_type, const void *body, size_t len,
                         struct ei_error *e) {
     struct ei_buf out = {0};
-    ei_buf_printf(&out, "%s %s HTTP/1.1\r\nHost: %s\r\n", method, path, c->address);
+    ei_buf_printf(&out, "%s %s HTTP/1.1\r\nHost: %s\r\n", method, path,
+                  c->socket_path != NULL ? "localhost" : c->address);
     if (c->token != NULL)
         ei_buf_printf(&out, "Authorization: Bearer %s\r\n", c->token);
     if (content_type != NULL)
@@ -360,6 +394,13 @@ static int on_message_complete(http_parser *parser) {
 
 /* One read. Returns the bytes, 0 at the end of the connection, -1 and *e. */
 static ssize_t receive(struct ei_http_client *c, struct ei_error *e) {
+    while (c->socket_path != NULL) {
+        ssize_t n = read(c->fd, c->input, READ_BYTES);
+        if (n >= 0 || (errno != EAGAIN && errno != EINTR))
+            return EI_MAX(n, 0);
+        if (wait_for(c, POLLIN, "did not answer", e) != 0)
+            return -1;
+    }
     for (;;) {
         size_t n = 0;
         ERR_clear_error();
@@ -400,7 +441,7 @@ static int read_response(struct ei_http_client *c, struct response *r, struct ei
 /* A connection that became readable while nothing was asked was closed by the server. */
 static bool is_stale(const struct ei_http_client *c) {
     struct pollfd p = {.fd = c->fd, .events = POLLIN};
-    return c->ssl == NULL || poll(&p, 1, 0) != 0;
+    return c->fd < 0 || poll(&p, 1, 0) != 0;
 }
 
 int ei_http_client_request(struct ei_http_client *c, const char *method, const char *path,
@@ -417,7 +458,7 @@ int ei_http_client_request(struct ei_http_client *c, const char *method, const c
     c->sent = false;
     if (is_stale(c)) {
         disconnect(c);
-        if (connect_tls(c, e) != 0)
+        if ((c->socket_path != NULL ? connect_path(c, e) : connect_tls(c, e)) != 0)
             return -1;
     }
     c->sent = true;
@@ -452,10 +493,12 @@ static struct probe *probe_of(const struct ei_http_client *c) {
     p = ei_calloc(1, sizeof *p);
     p->client = (struct ei_http_client){.address = ei_strdup(c->address),
                                         .token = ei_strdup(c->token),
+                                        .socket_path = ei_strdup(c->socket_path),
                                         .ctx = c->ctx,
                                         .fd = -1,
                                         .input = ei_malloc(READ_BYTES)};
-    (void)SSL_CTX_up_ref(c->ctx);
+    if (c->ctx != NULL)
+        (void)SSL_CTX_up_ref(c->ctx);
     p->next = probes;
     return probes = p;
 }

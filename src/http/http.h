@@ -128,6 +128,9 @@ void ei_http_on_abort(struct ei_http_request *r, void (*aborted)(void *), void *
 struct ei_http_client;
 struct ei_http_target {
     const char *address; /* host:port */
+    /* Or NULL: a socket of the same server in a directory that only we can enter, which is tried
+     * first. It needs no TLS, whose setting up is a third of a short command. */
+    const char *socket_path;
     const char *ca_path; /* the server must show a certificate of this CA; NULL: whoever answers */
     const char *token;   /* bearer token, or NULL */
     uint64_t timeout_ms; /* for connect and for each wait for bytes; 0 = none */

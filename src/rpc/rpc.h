@@ -120,8 +120,9 @@ struct ei_server_options {
     struct ei_http_server *http;         /* routes for HTTP over TLS */
     struct ei_stream_acceptor *guests;   /* another protocol (rpc/stream.h): all that is not RPC; */
                                          /* with http: only EI_ALPN_ZOOKEEPER */
-    bool plain_http; /* no TLS, http or guests only: refused unless host is a loopback address */
-    bool http2;      /* the guests speak HTTP/2 over TLS, and from this machine also without */
+    const char *path; /* instead of host and port: a socket in the file system, with plain_http */
+    bool plain_http;  /* no TLS, http or guests only: refused unless host is a loopback address */
+    bool http2;       /* the guests speak HTTP/2 over TLS, and from this machine also without */
 };
 /* EI_EXISTS and a sentence if the port is in use. */
 int ei_server_listen(struct ei_server **out, uv_loop_t *loop, const struct ei_server_options *o,

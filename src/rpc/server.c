@@ -11,12 +11,18 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #define BACKLOG 511
 
 struct ei_server {
     struct ei_server_options options;
-    uv_tcp_t listener;
+    union {
+        uv_stream_t stream;
+        uv_tcp_t tcp;
+        uv_pipe_t pipe;
+    } listener;
     int port;
     bool closing, listener_closed;
     struct ei_link half_open, established; /* of struct guest, oldest first */
@@ -186,9 +192,9 @@ static int find_address(uv_loop_t *loop, const struct ei_server_options *o, stru
 
 static int bind_and_listen(struct ei_server *s, const struct ei_address *a, struct ei_error *e) {
     const struct ei_server_options *o = &s->options;
-    int status = uv_tcp_bind(&s->listener, (const struct sockaddr *)&a->socket, 0);
+    int status = uv_tcp_bind(&s->listener.tcp, (const struct sockaddr *)&a->socket, 0);
     if (status == 0)
-        status = uv_listen((uv_stream_t *)&s->listener, BACKLOG, on_connection);
+        status = uv_listen(&s->listener.stream, BACKLOG, on_connection);
     if (status == UV_EADDRINUSE)
         return ei_fail(e, EI_EXISTS,
                        "port %d on %s is in use by another program: choose another port or stop "
@@ -199,10 +205,22 @@ static int bind_and_listen(struct ei_server *s, const struct ei_address *a, stru
                        uv_strerror(status));
     struct sockaddr_storage bound;
     int n = sizeof bound;
-    (void)uv_tcp_getsockname(&s->listener, (struct sockaddr *)&bound, &n);
+    (void)uv_tcp_getsockname(&s->listener.tcp, (struct sockaddr *)&bound, &n);
     s->port = ntohs(bound.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&bound)->sin6_port
                                                 : ((struct sockaddr_in *)&bound)->sin_port);
     return 0;
+}
+
+/* libuv removes the file when the listener is closed; a process that was killed could not. */
+static int listen_at_path(struct ei_server *s, const char *path, struct ei_error *e) {
+    (void)unlink(path);
+    int status = strlen(path) < sizeof((struct sockaddr_un *)NULL)->sun_path
+                     ? uv_pipe_bind(&s->listener.pipe, path)
+                     : UV_ENAMETOOLONG;
+    if (status == 0)
+        status = uv_listen(&s->listener.stream, BACKLOG, on_connection);
+    return status == 0 ? 0
+                       : ei_fail(e, EI_IO, "cannot listen at %s: %s", path, uv_strerror(status));
 }
 
 int ei_server_listen(struct ei_server **out, uv_loop_t *loop, const struct ei_server_options *o,
@@ -210,18 +228,19 @@ int ei_server_listen(struct ei_server **out, uv_loop_t *loop, const struct ei_se
     EI_ASSERT(o->plain_http ? others(o, EI_ALPN_NONE, false) != NULL
                             : o->tls != NULL && (o->events != NULL || o->guests != NULL));
     struct ei_address address;
-    if (find_address(loop, o, &address, e) != 0)
+    if (o->path == NULL && find_address(loop, o, &address, e) != 0)
         return -1;
     struct ei_server *s = ei_calloc(1, sizeof *s);
     s->options = *o;
-    s->options.host = NULL; /* the caller's text may go away */
+    s->options.host = s->options.path = NULL; /* the caller's texts may go away */
     if (o->tls != NULL)
         ei_tls_reference(o->tls);
     ei_link_init(&s->half_open);
     ei_link_init(&s->established);
-    (void)uv_tcp_init(loop, &s->listener);
-    s->listener.data = s;
-    if (bind_and_listen(s, &address, e) != 0) {
+    (void)(o->path != NULL ? uv_pipe_init(loop, &s->listener.pipe, 0)
+                           : uv_tcp_init(loop, &s->listener.tcp));
+    s->listener.stream.data = s;
+    if ((o->path != NULL ? listen_at_path(s, o->path, e) : bind_and_listen(s, &address, e)) != 0) {
         ei_server_close(s);
         return -1;
     }

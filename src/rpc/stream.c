@@ -6,6 +6,7 @@
 #include "rpc/tls.h"
 
 #include <openssl/err.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -627,15 +628,19 @@ struct ei_stream *ei_stream_from_fd(uv_loop_t *loop, int fd, const struct ei_str
 struct ei_stream *ei_stream_accept(uv_stream_t *listener, struct ei_tls *tls, enum ei_alpn alpn,
                                    const struct ei_stream_events *events, void *data) {
     struct ei_stream *s = create(listener->loop, tls, true, alpn, events, data);
-    (void)uv_tcp_init(listener->loop, &s->u.tcp);
-    s->u.tcp.data = s;
+    bool tcp = listener->type == UV_TCP;
+    (void)(tcp ? uv_tcp_init(listener->loop, &s->u.tcp)
+               : uv_pipe_init(listener->loop, &s->u.pipe, 0));
+    s->u.handle.data = s;
     int status = uv_accept(listener, &s->u.stream);
     if (status != 0) {
         fail_uv(s, "cannot accept a connection", status);
         return s;
     }
-    (void)uv_tcp_nodelay(&s->u.tcp, 1);
-    (void)uv_tcp_keepalive(&s->u.tcp, 1, KEEPALIVE_SECONDS);
+    if (tcp) {
+        (void)uv_tcp_nodelay(&s->u.tcp, 1);
+        (void)uv_tcp_keepalive(&s->u.tcp, 1, KEEPALIVE_SECONDS);
+    }
     set_reading(s, true);
     s->ready = s->ssl == NULL;
     return s;
@@ -685,6 +690,8 @@ void ei_stream_remote(const struct ei_stream *s, char ip[EI_IP_MAX], int *port) 
     struct sockaddr_storage at = {0};
     ip[0] = '\0';
     *port = 0;
+    if (s->u.handle.type == UV_NAMED_PIPE)
+        (void)snprintf(ip, EI_IP_MAX, "127.0.0.1");
     if (!other_side(s, &at))
         return;
     (void)uv_ip_name((const struct sockaddr *)&at, ip, EI_IP_MAX);
