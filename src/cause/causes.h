@@ -170,7 +170,8 @@
     X(OUT_OF_MEMORY, FAILED, "its memory did not suffice",                                         \
       "--memory SIZE gives each task more; `eider node list` shows what the workers have.")        \
     X(BAD_VALUE, FAILED, "a value does not fit the type that it is to become",                     \
-      "TRY_CAST(x AS type) makes NULL of such values; WHERE TRY_CAST(x AS type) IS NULL finds "    \
+      "TRY_CAST(x AS type) and try_strptime make NULL of such values; "                            \
+      "WHERE TRY_CAST(x AS type) IS NULL finds "                                                   \
       "them.")                                                                                     \
     X(OVERFLOW, FAILED, "a number is too large for its type",                                      \
       "Cast to a larger type before: x::BIGINT, x::HUGEINT or x::DOUBLE.")                         \

@@ -75,12 +75,16 @@ static const struct {
     {"No such file or directory: ", EI_CAUSE_FILE_MISSING, BEHIND},      /* Python */
     {"no such file or directory, open ", EI_CAUSE_FILE_MISSING, BEHIND}, /* Node.js */
     {"FileNotFoundException: ", EI_CAUSE_FILE_MISSING, BEHIND},
-    {": No such file or directory", EI_CAUSE_FILE_MISSING, BEFORE},
+    {"can't open file ", EI_CAUSE_FILE_MISSING, BEHIND},
+    {": Cannot open: No such file", EI_CAUSE_FILE_MISSING, BEFORE}, /* tar */
+    {": No such file", EI_CAUSE_FILE_MISSING, BEFORE},
     {"No such file or directory", EI_CAUSE_FILE_MISSING, NOWHERE},
     {"ENOENT", EI_CAUSE_FILE_MISSING, NOWHERE},
     {"No files found that match the pattern ", EI_CAUSE_FILE_MISSING, BEHIND}, /* DuckDB */
     {"changed while", EI_CAUSE_FILE_CHANGED, NOWHERE},
     {"has changed", EI_CAUSE_FILE_CHANGED, NOWHERE},
+    {"field value out of range", EI_CAUSE_BAD_VALUE, NOWHERE},
+    {"Could not parse string", EI_CAUSE_BAD_VALUE, NOWHERE},
     {"out of range", EI_CAUSE_OVERFLOW, NOWHERE},
     {"Out of Range Error", EI_CAUSE_OVERFLOW, NOWHERE},
     {"Overflow in ", EI_CAUSE_OVERFLOW, NOWHERE},
@@ -142,10 +146,20 @@ static void name_before(struct ei_failure_cause *out, const char *line, const ch
     set_name(out, begin, (size_t)(stop - begin));
 }
 
-static bool find_sign(const char *line, struct ei_failure_cause *out) {
+/* Programs say "index out of range" and "user: not found", too, and mean something else. */
+static bool can_mean(size_t i, uint32_t exit_code) {
+    enum ei_cause c = signs[i].cause;
+    if (strcmp(signs[i].words, ": not found") == 0 || strcmp(signs[i].words, "env: ") == 0)
+        return exit_code == 127;
+    return exit_code == 0 || strstr(signs[i].words, " Error") != NULL ||
+           (c != EI_CAUSE_OVERFLOW && c != EI_CAUSE_FILE_BROKEN && c != EI_CAUSE_FILE_CHANGED &&
+            c != EI_CAUSE_BAD_VALUE);
+}
+
+static bool find_sign(const char *line, uint32_t exit_code, struct ei_failure_cause *out) {
     for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
         const char *at = strstr(line, signs[i].words);
-        if (at == NULL)
+        if (at == NULL || !can_mean(i, exit_code))
             continue;
         out->cause = signs[i].cause;
         if (signs[i].name == BEHIND)
@@ -172,7 +186,12 @@ static bool is_trailer(const char *line, size_t len) {
                                          "Execution halted",
                                          "Calls: ",
                                          "During handling",
+                                         "tar: Error is not recoverable",
                                          "compilation terminated"};
+    static const char *const of_dd[] = {" records in", " records out", " copied, "};
+    for (size_t i = 0; i < sizeof of_dd / sizeof of_dd[0]; i++)
+        if (memmem(line, len, of_dd[i], strlen(of_dd[i])) != NULL)
+            return true;
     for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++)
         if (len >= strlen(begins[i]) && strncmp(line, begins[i], strlen(begins[i])) == 0)
             return true;
@@ -262,7 +281,8 @@ void ei_cause_of_failure(const struct ei_failure_facts *f, struct ei_failure_cau
         out->cause = by_signal(number);
         return;
     }
-    bool said = find_sign(out->words, out) || (f->text != NULL && find_sign(f->text, out));
+    bool said = find_sign(out->words, f->exit_code, out) ||
+                (f->text != NULL && find_sign(f->text, f->exit_code, out));
     bool started = f->exit_code != 126 && f->exit_code != 127;
     if (!started &&
         (!said || out->cause == EI_CAUSE_NO_PERMISSION || out->cause == EI_CAUSE_FILE_MISSING))

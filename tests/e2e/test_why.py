@@ -180,10 +180,76 @@ PROGRAMS = [
     ("kill -KILL $$", "KILLED", "--retries N"),
     ("kill -TERM $$", "SIGNALLED", "--retries N"),
     ("echo a bad day; exit 3", "EXIT_CODE", "a bad day. `eider logs {id}`"),
+    ("python3 -c 'from os import nosuchname'", "MODULE_MISSING", '"nosuchname"'),
+    ("python3 -c 'import json.nosuch'", "MODULE_MISSING", '"json.nosuch"'),
+    ("perl -e 'use No::Such'", "MODULE_MISSING", '"No/Such.pm"'),
+    ("perl -e 'require \"nosuch.pl\"'", "MODULE_MISSING", '"nosuch.pl"'),
+    ("python3 -c 'import ctypes; ctypes.CDLL(\"libnosuch.so.1\")'", "LIBRARY_MISSING", "Install libnosuch.so.1"),
+    ("sed s/libc.so.6/libx.so.6/ /bin/true > t; chmod +x t; ./t", "LIBRARY_MISSING", "Install libx.so.6"),
+    ("bash -c nosuchprogram", "PROGRAM_MISSING", "Install nosuchprogram"),
+    ("env nosuchprogram", "PROGRAM_MISSING", "Install nosuchprogram"),
+    ("/opt/nosuch/tool", "PROGRAM_MISSING", "Install /opt/nosuch/tool"),
+    ("printf '#!/usr/bin/env nosuchpython\\n' > x; chmod +x x; ./x", "PROGRAM_MISSING", "Install nosuchpython"),
+    ("echo a | xargs nosuchprogram", "PROGRAM_MISSING", "Install nosuchprogram"),
+    ("timeout 5 nosuchprogram", "PROGRAM_MISSING", "Install nosuchprogram"),
+    ("printf '#!/nosuch/sh\\n' > x; chmod +x x; bash -c ./x", "NOT_EXECUTABLE", "its first line"),
+    ("printf '#!/bin/sh\\r\\ntrue\\r\\n' > x; chmod +x x; bash -c ./x", "NOT_EXECUTABLE", "its first line"),
+    ("head -c 99 /dev/zero > x; chmod +x x; bash -c ./x", "NOT_EXECUTABLE", "`chmod +x ./x`"),
+    ("echo 1 > x; bash -c ./x", "NOT_EXECUTABLE", "`chmod +x ./x`"),
+    ("cat /proc/sys/vm/drop_caches", "NO_PERMISSION", "`ls -l /proc/sys/vm/drop_caches`"),
+    ("python3 -c 'open(\"/proc/sys/vm/drop_caches\")'", "NO_PERMISSION", "`ls -l /proc/sys/vm/drop_caches`"),
+    ("perl -e 'open(F, \"/proc/sys/vm/drop_caches\") or die \"cannot read: $!\"'", "NO_PERMISSION", "--user"),
+    ("ulimit -n 5; paste /dev/null /dev/null /dev/null /dev/null", "TOO_MANY_FILES", "--open-files N"),
+    ("python3 -c 'import socket; x = [socket.socketpair() for i in range(3000)]'", "TOO_MANY_FILES", "--open-files N"),
+    ("perl -e 'open($f[$_], \"</dev/null\") or die $! for 1..5000'", "TOO_MANY_FILES", "--open-files N"),
+    ("python3 -c 'open(\"/nosuch/data.csv\")'", "FILE_MISSING", "must see /nosuch/data.csv"),
+    ("python3 /nosuch/main.py", "FILE_MISSING", "must see /nosuch/main.py"),
+    ("ls /nosuch/directory", "FILE_MISSING", "must see /nosuch/directory"),
+    ("grep a /nosuch/log", "FILE_MISSING", "must see /nosuch/log"),
+    ("sort /nosuch/list", "FILE_MISSING", "must see /nosuch/list"),
+    ("bash -c 'cd /nosuch/place'", "FILE_MISSING", "must see /nosuch/place"),
+    ("cp /nosuch/a b", "FILE_MISSING", "must see /nosuch/a"),
+    ("gzip -d /nosuch/a.gz", "FILE_MISSING", "must see /nosuch/a.gz"),
+    ("sh /nosuch/script.sh", "FILE_MISSING", "must see /nosuch/script.sh"),
+    ("wc -l < /nosuch/input", "FILE_MISSING", "must see /nosuch/input"),
+    ("tar xf /nosuch/a.tar", "FILE_MISSING", "must see /nosuch/a.tar"),
+    ("python3 -c 'f = open(\"/dev/full\", \"w\"); f.write(\"a\"); f.close()'", "DISK_FULL", "`eider disk`"),
+    ("dd if=/dev/zero of=/dev/full count=1", "DISK_FULL", "`eider disk`"),
+    ("ulimit -f 1; python3 -c 'open(\"x\", \"wb\").write(bytes(99999))'", "FILE_TOO_LARGE", "--file-limit SIZE"),
+    ("python3 -c 'bytearray(1 << 46)'", "OUT_OF_MEMORY", "--memory SIZE"),
+    ("ulimit -v 50000; perl -e '$x = \"a\" x $ARGV[0]' 900000000", "OUT_OF_MEMORY", "--memory SIZE"),
+    ("ulimit -v 50000; dd if=/dev/zero of=/dev/null bs=1G count=1", "OUT_OF_MEMORY", "--memory SIZE"),
+    ("ulimit -S -t 1; while :; do :; done", "CPU_LIMIT", "`ulimit -t`"),
+    ("python3 -c 'import socket; s = socket.socket(); s.bind((\"127.0.0.1\", 0)); "
+     "socket.create_connection(s.getsockname())'", "NO_CONNECTION", "`eider doctor`"),
+    ("python3 -c 'import ctypes; ctypes.string_at(0)'", "CRASHED", "`gdb`"),
+    ("python3 -c 'import os; os.abort()'", "CRASHED", "`gdb`"),
+    ("exec python3 -c 'import os; os.kill(os.getpid(), 7)'", "CRASHED", "`gdb`"),
+    ("kill -FPE $$", "CRASHED", "`gdb`"),
+    ("kill -ILL $$", "CRASHED", "`gdb`"),
+    ("kill -SYS $$", "SYSTEM_CALL", "without that call"),
+    ("sh -c 'kill -KILL $$'; exit $?", "KILLED", "`dmesg`"),
+    ("kill -HUP $$", "SIGNALLED", "--retries N"),
+    ("kill -USR1 $$", "SIGNALLED", "--retries N"),
+    ("false", "EXIT_CODE", "`eider job retry --failed {id}`"),
+    ("python3 -c '1 / 0'", "EXIT_CODE", "ZeroDivisionError"),
+    ("python3 -c '[][1]'", "EXIT_CODE", "IndexError"),
+    ("python3 -c 'assert 1 > 2, \"no rows\"'", "EXIT_CODE", "AssertionError: no rows"),
+    ("python3 -c 'def'", "EXIT_CODE", "SyntaxError"),
+    ("ls --nosuch", "EXIT_CODE", "`eider logs {id}`"),
+    ("python3 -c 'import sys; sys.exit(\"user anna: not found\")'", "EXIT_CODE", "anna: not found"),
 ]
 STATEMENTS = [
     ("SELECT CAST('x' || range AS INTEGER) FROM range(3)", "BAD_VALUE", "TRY_CAST(x AS type)"),
     ("SELECT 2147483647::INTEGER + range::INTEGER FROM range(3)", "OVERFLOW", "x::BIGINT"),
+    ("SELECT CAST('2026-13-0' || range AS DATE) FROM range(1, 3)", "BAD_VALUE", "TRY_CAST(x AS type)"),
+    ("SELECT CAST('maybe' || range AS BOOLEAN) FROM range(3)", "BAD_VALUE", "TRY_CAST(x AS type)"),
+    ("SELECT CAST('1,5' || range AS DOUBLE) FROM range(3)", "BAD_VALUE", "TRY_CAST(x AS type)"),
+    ("SELECT CAST('x' || range AS UUID) FROM range(3)", "BAD_VALUE", "TRY_CAST(x AS type)"),
+    ("SELECT strptime('day ' || range, '%Y-%m-%d') FROM range(3)", "BAD_VALUE", "try_strptime"),
+    ("SELECT CAST(range + 300 AS TINYINT) FROM range(3)", "OVERFLOW", "x::BIGINT"),
+    ("SELECT 9223372036854775807 * (range + 2) FROM range(3)", "OVERFLOW", "x::HUGEINT"),
+    ("SELECT range::UINTEGER - 5::UINTEGER FROM range(3)", "OVERFLOW", "x::BIGINT"),
 ]
 
 
@@ -210,10 +276,15 @@ def test_each_failure_names_its_cause_and_a_deed():
     numbers = [submit_program("--", "sh", "-c", program) for program, _, _ in PROGRAMS]
     numbers += [submit(sql) for sql, _, _ in STATEMENTS]
     numbers.append(submit_program("--task-time-limit", "100ms", "--", "sleep", "60"))
-    for number, (_, cause, deed) in zip(numbers, PROGRAMS + STATEMENTS + [("", "TASK_TIME_LIMIT", "--task-time-limit D")]):
+    wrong = []
+    for number, (how, cause, deed) in zip(numbers, PROGRAMS + STATEMENTS + [("", "TASK_TIME_LIMIT", "--task-time-limit D")]):
         wait_state(number, "failed")
-        names(number, cause, deed)
+        try:
+            names(number, cause, deed)
+        except AssertionError as e:
+            wrong.append(f"{how}: {e}")
         assert first_reason(number)["code"] == "FAILED"
+    assert not wrong, "\n".join(wrong)
 
 
 def test_each_end_of_a_job_that_did_not_fail():
