@@ -8,11 +8,16 @@ library only; it speaks REST like every other client. pandas, pyarrow and polars
     job = c.submit(["./simulate", "--seed", "{}"], array="1-100", memory="1GB", retries=2)
     job.wait(check=True)
     print(job.log(index=7))
+    c.map(math.factorial, range(100))                    # a function over inputs, on the workers
+    with c.lock("/locks/report"):
+        c.keys["/report/state"] = "made"
     for row in c.sql("SELECT carrier, count(*) AS n FROM 'flights.parquet' GROUP BY ALL"):
         print(row["carrier"], row["n"])
 """
 from __future__ import annotations
 
+import base64
+import contextlib
 import datetime
 import decimal
 import functools
@@ -20,12 +25,19 @@ import html
 import http.client
 import json
 import os
+import pickle
 import re
+import shutil
 import ssl
+import subprocess
+import sys
 import time
-from typing import Any, Callable, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
+import urllib.parse
+import zlib
+from typing import (Any, Callable, Dict, Iterable, Iterator, List, Mapping, MutableMapping, NamedTuple, Optional,
+                    Sequence, Tuple, Union)
 
-__all__ = ["Cluster", "Job", "Error", "Rows", "sql", "submit"]
+__all__ = ["Cluster", "Job", "Error", "Keys", "Rows", "sql", "submit"]
 
 Command = Union[str, Sequence[Any]]
 Table = Mapping[str, Tuple[str, Callable[[Any], Any]]]
@@ -33,6 +45,9 @@ Table = Mapping[str, Tuple[str, Callable[[Any], Any]]]
 _UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40}
 _SECONDS = {"ms": 0.001, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400}
 _WAIT_MS = 20000
+_PROGRESS_MS = 300
+_MAP_TASKS = 200
+_ARGUMENT_BYTES = 120_000  # Linux takes 128 KiB for an argument or a variable
 _CONNECT_S = 5
 _SHOWN_ROWS = 20
 _AWAY_S = {"unreachable": 10, "not_leader": 60}  # a job that is waited for goes on without a master
@@ -220,7 +235,7 @@ class Rows(List[Dict[str, Any]]):
         rows = [row for line in self._lines for row in json.loads(line, parse_float=_Exact)["rows"]]
         columns: Iterable[Iterable[Any]] = zip(*rows) if rows else [()] * len(self.types)
         return [(kind, [None if value is None else kind.read(value) for value in column])
-                for kind, column in zip(map(_kind, self.types), columns)]
+                for kind, column in zip([_kind(name) for name in self.types], columns)]
 
     def df(self) -> Any:
         """A DataFrame of pandas. DECIMAL becomes float64."""
@@ -253,6 +268,58 @@ class Rows(List[Dict[str, Any]]):
                 + "".join(line("td", row.values()) for row in self[:_SHOWN_ROWS]) + "</table>" + more)
 
 
+class _Progress:
+    """One line that says how far a job is: by default in a notebook, and nowhere else."""
+
+    def __init__(self, wanted: Optional[bool]) -> None:
+        ipython: Any = sys.modules.get("IPython")
+        self.notebook = ipython is not None and hasattr(ipython.get_ipython(), "kernel")
+        self.wanted = self.notebook if wanted is None else wanted
+        self.line: Any = None
+
+    def show(self, done: int, tasks: int, note: str = "") -> None:
+        text = f"{done} of {tasks} tasks {note}".rstrip()
+        if self.wanted and self.notebook:
+            display: Any = __import__("IPython.display").display
+            self.line = self.line or display.display(display.HTML(""), display_id=True)
+            self.line.update(display.HTML(f"<progress value={done} max={tasks}></progress> {html.escape(text)}"))
+        elif self.wanted:
+            self.line = text
+            print("\r\033[K" + text, end="", file=sys.stderr, flush=True)
+
+    def end(self) -> None:
+        if self.line is not None and self.notebook:
+            self.line.update({"text/plain": ""}, raw=True)
+        elif self.line is not None:
+            print("\r\033[K", end="", file=sys.stderr, flush=True)
+
+
+# What a task of map() runs. What the function prints goes to stderr; stdout is for its results.
+_MAPPER = """import base64, os, pickle, sys, zlib
+load = lambda text: pickle.loads(zlib.decompress(base64.b64decode(text)))
+out = os.fdopen(os.dup(1), "wb")
+os.dup2(2, 1)
+sys.path[:0] = load(os.environ["EIDER_MAP_PATH"])
+function = load(os.environ["EIDER_MAP_FUNCTION"])
+out.write(zlib.compress(pickle.dumps([function(x) for x in load(sys.argv[1])])))
+out.close()
+"""
+
+
+def _packed(value: Any, what: str) -> str:
+    try:
+        data = _library("cloudpickle").dumps(value)
+    except ImportError:
+        if getattr(value, "__module__", "") == "__main__":
+            raise
+        data = pickle.dumps(value)
+    text = base64.b64encode(zlib.compress(data)).decode()
+    if len(text) > _ARGUMENT_BYTES:
+        raise Error("limit", f"{what} takes {len(text)} bytes, and {_ARGUMENT_BYTES} fit into a task: "
+                    "put large data into files, and pass their paths")
+    return text
+
+
 class Job:
     """A submitted job. .id is its number."""
 
@@ -271,8 +338,11 @@ class Job:
     def state(self) -> str:
         return str(self.show()["state"])
 
-    def wait(self, timeout: Optional[float] = None, check: bool = False) -> Dict[str, Any]:
+    def wait(self, timeout: Optional[float] = None, check: bool = False,
+             progress: Optional[bool] = None) -> Dict[str, Any]:
         """Returns what show() does when it has ended. check: raises Error unless it succeeded."""
+        bar = _Progress(progress)
+        most = _PROGRESS_MS if bar.wanted else _WAIT_MS
         end = None if timeout is None else time.monotonic() + timeout
         gone: Optional[float] = None
         while True:
@@ -280,7 +350,7 @@ class Job:
             if left <= 0:
                 raise TimeoutError(f"job {self.id} has not ended within {timeout} s")
             try:
-                shown: Dict[str, Any] = self.cluster.call("GET", f"/v1/jobs/{self.id}?wait_ms={min(left, _WAIT_MS)}")
+                shown: Dict[str, Any] = self.cluster.call("GET", f"/v1/jobs/{self.id}?wait_ms={min(left, most)}")
             except Error as e:
                 gone = gone or time.monotonic()
                 if time.monotonic() - gone >= _AWAY_S.get(e.code, 0):
@@ -290,9 +360,23 @@ class Job:
             gone = None
             if shown["state"] not in ("waiting", "running"):
                 break
+            bar.show(shown["tasks_done"], shown["tasks"], shown.get("reason", ""))
+        bar.end()
         if check and shown["state"] != "succeeded":
             raise Error(shown["error"]["code"], shown["error"]["message"], self)
         return shown
+
+    def _finish(self, tasks: int, progress: Optional[bool]) -> range:
+        """Of a job that nobody else knows of: it ends with its caller."""
+        try:
+            shown = self.wait(progress=progress)
+        except KeyboardInterrupt:
+            self.cancel()
+            raise
+        if shown["state"] != "succeeded":
+            said = "".join("\n" + task.get("last_lines", "") for task in shown.get("failed_tasks", [])[:1])
+            raise Error(shown["error"]["code"], shown["error"]["message"] + said, self)
+        return range(tasks)
 
     def tasks(self, step: Union[int, str] = 0, failed: bool = False) -> List[Dict[str, Any]]:
         """The tasks of a step: dicts with index, state, exit_code, attempt, worker, last_lines."""
@@ -333,6 +417,60 @@ class Job:
         return str(self.cluster.call("GET", f"/v1/jobs/{self.id}/why")["text"])
 
 
+class Keys(MutableMapping[str, str]):
+    """The cluster's keys as a dict of texts: keys["/a/b"] = "1". ZooKeeper's clients and `eider kv` see the same."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+
+    def _call(self, method: str, key: str, query: str = "", body: Optional[bytes] = None) -> Any:
+        try:
+            return self._cluster.call(method, f"/v1/keys/{urllib.parse.quote(key.lstrip('/'))}?{query}", body)
+        except Error as e:
+            if e.code == "not_found":
+                raise KeyError(key) from None
+            raise
+
+    def __getitem__(self, key: str) -> str:
+        return self.read(key).decode()
+
+    def __setitem__(self, key: str, value: Union[str, bytes]) -> None:
+        self.put(key, value)
+
+    def __delitem__(self, key: str) -> None:
+        self._call("DELETE", key)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.below("/"))
+
+    def __len__(self) -> int:
+        return len(self.below("/"))
+
+    def read(self, key: str) -> bytes:
+        return bytes(self._call("GET", key, "raw=1"))
+
+    def version(self, key: str) -> int:
+        return int(self._call("GET", key)["version"])
+
+    def put(self, key: str, value: Union[str, bytes], new: bool = False, version: Optional[int] = None,
+            ttl: Union[None, float, str] = None) -> None:
+        """new: Error if it is there; version: Error if it has another; ttl: it goes if it stays unchanged so long."""
+        terms = {"new": 1 if new else None, "version": version, "ttl_ms": None if ttl is None else _milliseconds(ttl)}
+        query = urllib.parse.urlencode({name: term for name, term in terms.items() if term is not None})
+        self._call("PUT", key, query, value.encode() if isinstance(value, str) else value)
+
+    def below(self, key: str) -> List[str]:
+        """All keys below one."""
+        found: List[str] = []
+        start = ""
+        while True:
+            answer = self._call("GET", key, "list=1&recursive=1" + start)
+            found += [item["key"] for item in answer["keys"]]
+            if not answer.get("next"):
+                return found
+            start = "&from=" + urllib.parse.quote(answer["next"])
+
+
 class Cluster:
     """The cluster of a data directory: what `eider up` was started with, or `eider connect`."""
 
@@ -346,6 +484,8 @@ class Cluster:
                         "connect` to one on other machines") from None
         self._context = ssl.create_default_context(cafile=self._client["ca"])
         self._context.check_hostname = False
+        self._data_dir = data_dir
+        self.keys = Keys(self)
 
     def _connect(self, gateway: bool) -> http.client.HTTPSConnection:
         """To the first that answers; it stays the first to be asked."""
@@ -365,13 +505,14 @@ class Cluster:
                 problem = e
         raise Error("unreachable", f"the cluster cannot be reached: {problem}") from problem
 
-    def _send(self, method: str, path: str, body: Any, gateway: bool) -> Tuple[int, str, bytes]:
+    def _send(self, method: str, path: str, body: Any, gateway: bool,
+              read: Callable[[Any], bytes] = http.client.HTTPResponse.read) -> Tuple[int, str, bytes]:
         connection = self._connect(gateway)
         try:
-            connection.request(method, path, None if body is None else json.dumps(body),
+            connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body),
                                {"Authorization": "Bearer " + self._client["token"], "Content-Type": "application/json"})
             answer = connection.getresponse()
-            return answer.status, answer.getheader("Content-Type") or "", answer.read()
+            return answer.status, answer.getheader("Content-Type") or "", read(answer)
         except (OSError, http.client.HTTPException) as e:
             raise Error("unreachable", f"the cluster cannot be reached: {e}") from e
         finally:
@@ -409,19 +550,83 @@ class Cluster:
             body["steps"].append(_step(step.pop("run"), {"name": name, **step}, _STEP))
         return Job(self, self.call("POST", "/v1/jobs", body, gateway=True)["job"])
 
+    def map(self, work: Union[Command, Callable[[Any], Any]], inputs: Iterable[Any], progress: Optional[bool] = None,
+            **options: Any) -> List[Any]:
+        """The results of a function for each input, in their order; or what a command prints, where {} stands for the
+        input. A function runs in this very Python, which the workers must have at the same path; one that no module
+        has (a lambda, a notebook's) needs cloudpickle. Options are those of submit()."""
+        items = list(inputs)
+        if not items:
+            return []
+        if not callable(work):
+            job = self.submit(work, items=items, **options)
+            return [self._whole_log(job, i).decode(errors="replace") for i in job._finish(len(items), progress)]
+        size = -(-len(items) // _MAP_TASKS)
+        parts = [_packed(items[i:i + size], "a part of the inputs") for i in range(0, len(items), size)]
+        env = {"EIDER_MAP_FUNCTION": _packed(work, "the function"), **options.pop("env", {}),
+               "EIDER_MAP_PATH": _packed([os.path.abspath(p) for p in sys.path], "sys.path")}
+        job = self.submit([sys.executable, "-c", _MAPPER, "{}"], items=parts, env=env,
+                          **{"name": f"map {getattr(work, '__name__', '')}", "cwd": ".", **options})
+        return [result for i in job._finish(len(parts), progress) for result in self._results(job, i)]
+
+    def _whole_log(self, job: Job, task: int) -> bytes:
+        return bytes(self.call("GET", f"/v1/jobs/{job.id}/log?step=0&task={task}&stream=stdout", gateway=True))
+
+    def _results(self, job: Job, task: int) -> List[Any]:
+        try:
+            return list(pickle.loads(zlib.decompress(self._whole_log(job, task))))
+        except zlib.error:
+            raise Error("limit", f"the results of task {task} of job {job.id} are not kept whole: raise log_limit, "
+                        "or write them to files", job) from None
+
+    @contextlib.contextmanager
+    def lock(self, name: str, timeout: Union[None, float, str] = None) -> Iterator[None]:
+        """Holds the lock of `eider lock NAME`, by way of that command, while the block runs. Error if it is not had
+        in time, and at the end of the block if it was lost meanwhile."""
+        program = shutil.which("eider", path=os.path.dirname(sys.executable) + os.pathsep + os.environ.get("PATH", ""))
+        if program is None:
+            raise Error("not_found", "a lock needs the program eider, which is not in the PATH")
+        wait = [] if timeout is None else ["--timeout", f"{_milliseconds(timeout)}ms"]
+        holder = subprocess.Popen([program, "lock", "--data-dir", self._data_dir, *wait, name, "--", "/bin/sh", "-c",
+                                   "echo; exec cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                  stderr=subprocess.PIPE, text=True, start_new_session=True)
+        held = False
+        try:
+            held = holder.stdout is not None and holder.stdout.readline() != ""
+            if held:
+                yield
+        except BaseException:
+            holder.terminate()
+            raise
+        finally:
+            said = holder.communicate()[1]
+        if holder.returncode != 0 or not held:
+            raise Error("conflict" if held else "timeout", said.strip().splitlines()[-1] if said else "no lock")
+
     def submit_sql(self, sql: str, **options: Any) -> Job:
         """A query that goes on by itself; job.result() reads it. Returns a Job."""
         body = {"sql": sql, "directory": os.getcwd(), **_members(options, _JOB)}
         return Job(self, self.call("POST", "/v1/jobs", body, gateway=True)["job"])
 
-    def sql(self, sql: str, **options: Any) -> Rows:
+    def sql(self, sql: str, progress: Optional[bool] = None, **options: Any) -> Rows:
         """Runs one statement and returns its Rows."""
         return self.rows("POST", "/v1/sql", {"sql": sql, "directory": os.getcwd(), "format": "json",
-                                             **_members(options, _JOB)})
+                                             "progress": _Progress(progress).wanted, **_members(options, _JOB)})
 
     def rows(self, method: str, path: str, body: Any = None) -> Rows:
         """The Rows of a request that answers with some."""
-        status, _, data = self._send(method, path, body, True)
+        bar = _Progress(bool(body and body.get("progress")))
+
+        def read(answer: http.client.HTTPResponse) -> bytes:
+            parts = []
+            for part in answer if bar.wanted else ():
+                if part.startswith(b'{"progress":'):
+                    bar.show(*(json.loads(part)["progress"][name] for name in ("done", "tasks")))
+                parts.append(part)
+            bar.end()
+            return b"".join(parts) + answer.read()
+
+        status, _, data = self._send(method, path, body, True, read)
         columns: List[Dict[str, str]] = []
         rows: List[List[Any]] = []
         lines: List[bytes] = []
@@ -455,3 +660,8 @@ def sql(sql: str, **options: Any) -> Rows:
 def submit(command: Command, **options: Any) -> Job:
     """Cluster().submit: starts a program there that goes on by itself."""
     return Cluster().submit(command, **options)
+
+
+def map(work: Union[Command, Callable[[Any], Any]], inputs: Iterable[Any], **options: Any) -> List[Any]:
+    """Cluster().map. Not in __all__: it would hide Python's own."""
+    return Cluster().map(work, inputs, **options)

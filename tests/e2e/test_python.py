@@ -1,12 +1,15 @@
 """eider.py: programs, steps and SQL from Python, and the examples."""
+import contextlib
 import http.client
+import io
+import math
 import os
 import socket
 import subprocess
 import sys
 import tempfile
 
-from harness import ROOT, Cluster, main
+from harness import EIDER, ROOT, Cluster, main
 
 sys.path.insert(0, os.path.join(ROOT, "python"))
 import eider  # noqa: E402
@@ -52,6 +55,35 @@ def test_programs_steps_and_sql():
         assert "no_such" in raises("not_found", lambda: cluster.sql("SELECT * FROM no_such"))
         raises("not_found", lambda: cluster.job(999).show())
         raises("usage", lambda: cluster.submit("true", array="9-1"))
+
+
+def test_map_keys_and_locks():
+    os.environ["PATH"] = os.path.dirname(EIDER) + os.pathsep + os.environ["PATH"]
+    with Cluster(workers=1, cores=2) as c:
+        cluster = eider.Cluster(c.directory)
+        assert cluster.map(math.isqrt, range(450)) == [math.isqrt(i) for i in range(450)]
+        assert cluster.map(print, ["said"]) == [None] and cluster.map(abs, []) == []
+        assert cluster.map(["expr", "{}", "*", "2"], [3, 4]) == ["6\n", "8\n"]
+        assert "ValueError" in raises("exit", lambda: cluster.map(math.isqrt, [4, -1]))
+        assert "into files" in raises("limit", lambda: cluster.map(len, [os.urandom(200000)]))
+        assert "log_limit" in raises("limit", lambda: cluster.map(os.urandom, [3000000], log_limit="1MB"))
+        with contextlib.redirect_stderr(io.StringIO()) as said:
+            cluster.submit("sleep 1").wait(progress=True)
+        assert "0 of 1 tasks" in said.getvalue(), said.getvalue()
+        assert cluster.sql("SELECT count(*) AS n FROM range(5)", progress=True) == [{"n": 5}]
+
+        keys = cluster.keys
+        keys["/app/ä b"] = "ö"
+        keys.put("/app/bytes", b"\0\xff")
+        assert c.cli("kv", "get", "/app/ä b").stdout.strip() == "ö" and keys.read("/app/bytes") == b"\0\xff"
+        assert keys.below("/app") == ["/app/bytes", "/app/ä b"] and keys.get("/none") is None
+        raises("exists", lambda: keys.put("/app/bytes", "x", new=True))
+        keys.put("/app/ä b", "next", version=keys.version("/app/ä b"))
+        assert keys.pop("/app/ä b") == "next" and "/app/ä b" not in keys
+        with cluster.lock("/turn"):
+            assert c.cli("lock", "--timeout", "200ms", "/turn", "--", "true").returncode != 0
+            raises("timeout", lambda: cluster.lock("/turn", timeout=0.2).__enter__())
+        assert c.cli("lock", "--timeout", "5s", "/turn", "--", "true").returncode == 0
 
 
 def test_an_answer_that_breaks_off():
