@@ -3,6 +3,7 @@ import { act, call } from "./api.js";
 import { bar, choice, choose, details, finder, h, moreButton, picker, pill, section, table, terminal } from "./dom.js";
 import { bytes, duration } from "./format.js";
 import { graph, stageState } from "./graph.js";
+import { profile, timeline } from "./timeline.js";
 import { count, plural, t, when } from "./words.js";
 
 const LIST = 100; // jobs that are asked for at first, and more with each click
@@ -157,6 +158,8 @@ export async function jobPage(id) {
     notices(job),
     job.sql ? section(isProgram(job) ? t`Program` : "SQL", h("pre", null, job.sql)) : null,
     section(t`Stages`, h("div", { class: "scroll" }, graph(job)), stageTable(job), stageDetails(job)),
+    timeline(job),
+    profile(job),
     await programTasks(job),
     failures(job),
     job.plan ? section(t`Plan`, details(`plan-${job.id}`, t`As EXPLAIN shows it`, h("pre", null, job.plan))) : null,

@@ -31,7 +31,7 @@ worker='
     umask 077
     mkdir -p "$EIDER_DATA_DIR" && cat >"$EIDER_DATA_DIR/token"
     trap "kill \$!" TERM
-    eider worker --join-file "$EIDER_DATA_DIR/token" --name "$SLURMD_NODENAME" --cores "$SLURM_CPUS_ON_NODE" &
+    eider worker --join-file "$EIDER_DATA_DIR/token" --slurm &
     wait $! || wait $!
     rm -rf "$EIDER_DATA_DIR"'
 

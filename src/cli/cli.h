@@ -52,6 +52,12 @@ struct ei_cli {
     int more_count; /* behind them: names that belong to --each-file or --each-line (program.c) */
 };
 
+/* ---- parse.c; all return the exit code ---- */
+int ei_cli_run(const struct ei_command *command, int argc, char **argv); /* what follows its name */
+int ei_cli_find_and_run(int argc, char **argv);
+/* Another command as a part of this one, quietly; the words end with NULL. */
+int ei_cli_call(const char *data_dir, const char *const *words);
+
 /* The value of an option, NULL if it was not given. The name must be in the command's table. */
 const char *ei_cli_get(const struct ei_cli *c, const char *option);
 /* One value after the other of an option that may be given often; *at begins with 0. */
@@ -67,6 +73,9 @@ uint64_t ei_cli_size(const char *text);
 /* Prints "eider: SENTENCE" on stderr and returns the code's exit status. */
 int ei_cli_fail(const struct ei_error *e);
 int ei_cli_usage(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
+/* What their sentences are about, like "eider.yaml:7", until it is NULL again; borrowed. */
+void ei_cli_about(const char *place);
 
 /* The data directory: --data-dir, EIDER_DATA_DIR, ~/.eider; absolute. The caller frees. */
 char *ei_cli_data_dir(const struct ei_cli *c);
@@ -139,6 +148,14 @@ void ei_csv_cell(struct ei_buf *b, const char *text, size_t len, char before);
 /* ---- commands ---- */
 int ei_cmd_up(struct ei_cli *c);
 int ei_cmd_down(struct ei_cli *c);
+int ei_cmd_config_check(struct ei_cli *c);
+int ei_cmd_config_show(struct ei_cli *c);
+int ei_cmd_config_apply(struct ei_cli *c);
+int ei_cmd_join(struct ei_cli *c);
+int ei_cmd_leave(struct ei_cli *c);
+int ei_cmd_job_export(struct ei_cli *c);
+int ei_cmd_job_stacks(struct ei_cli *c);
+int ei_cmd_job_profile(struct ei_cli *c);
 int ei_cmd_spark(struct ei_cli *c);
 int ei_cmd_status(struct ei_cli *c);
 int ei_cmd_report(struct ei_cli *c);

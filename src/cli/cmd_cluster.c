@@ -1,9 +1,10 @@
 /* Clusters of several machines: the first one, and the commands that add others. */
 #include "cli/order.h"
+#include "cli/deploy/service.h"
 #include "cli/up_settings.h"
+#include "cli/words.h"
 
 #include "base/mem.h"
-#include "master/master.h"
 #include "os/os.h"
 
 #include <arpa/inet.h>
@@ -15,7 +16,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define MEMORY_SHARE_PERCENT 60
 #define MASTERS_MORE 4 /* 5 are enough for everybody */
 
 /* ---- tokens ---- */
@@ -118,8 +118,36 @@ int ei_cmd_master_add(struct ei_cli *c) {
     return add(c, "master");
 }
 
+/* A token for its worker and its gateway, and a ticket for who works there. */
+static int add_machine(struct ei_cli *c, struct json_object *body) {
+    const char *user = ei_cli_get(c, "user");
+    char *path = ei_cli_path("/v1/users", user != NULL ? user : "node", "add");
+    struct ei_cluster_address a = {0};
+    struct json_object *token = NULL, *ticket = NULL;
+    struct ei_error e = {0};
+    json_object_object_add(body, "uses", json_object_new_int64(2 * ei_cli_int(body, "uses")));
+    int rc = ei_cli_cluster(c, &a, &e) != 0 ||
+                     ei_cluster_send(&a, false, "POST", path, "{}", &ticket, &e) != 0 ||
+                     ei_cluster_send(&a, false, "POST", "/v1/tokens",
+                                     json_object_to_json_string(body), &token, &e) != 0
+                 ? -1
+                 : 0;
+    if (rc == 0)
+        (void)printf("eider join %s %s\n", ei_cli_text(token, "token"),
+                     ei_cli_text(ticket, "ticket"));
+    json_object_put(body);
+    json_object_put(token);
+    json_object_put(ticket);
+    ei_cluster_address_release(&a);
+    free(path);
+    return rc == 0 ? 0 : ei_cli_fail(&e);
+}
+
 int ei_cmd_node_add(struct ei_cli *c) {
-    return add(c, "node");
+    if (ei_cli_get(c, "machine") == NULL)
+        return add(c, "node");
+    struct json_object *body = ei_cli_check_shared(c) == 0 ? order_token(c, "node") : NULL;
+    return body != NULL ? add_machine(c, body) : 2;
 }
 
 int ei_cmd_process(struct ei_cli *c) {
@@ -161,54 +189,70 @@ static void find_address(char out[INET_ADDRSTRLEN]) {
         find_interface(out);
 }
 
-static int print_token(const struct ei_cluster_address *a, const char *kind, const char *what,
-                       int uses, struct ei_error *e) {
+/* The caller frees. */
+static char *make_token(const struct ei_cluster_address *a, const char *kind, int uses,
+                        struct ei_error *e) {
     struct json_object *o = NULL;
     char *body = ei_asprintf("{\"kind\":\"%s\",\"uses\":%d}", kind, uses);
     int rc = ei_cluster_send(a, false, "POST", "/v1/tokens", body, &o, e);
-    if (rc == 0)
-        (void)printf("  eider %s --join %s\n", what, ei_cli_text(o, "token"));
+    char *token = rc == 0 ? ei_strdup(ei_cli_text(o, "token")) : NULL;
     json_object_put(o);
     free(body);
+    return token;
+}
+
+static int print_commands(const char *data_dir, const char *host, struct ei_error *e) {
+    struct ei_cluster_address address = {0};
+    if (ei_cluster_find(data_dir, &address, e) != 0)
+        return -1;
+    char *master = make_token(&address, "master", MASTERS_MORE, e);
+    char *node = master != NULL ? make_token(&address, "node", 0, e) : NULL;
+    int rc = node != NULL ? 0 : -1;
+    if (rc == 0)
+        (void)printf(
+            "cluster ready at %s\n"
+            "On two or four other machines, within an hour; then all commands work there, too:\n"
+            "  eider join %s\n"
+            "Or single processes, in the foreground:\n"
+            "  eider master --join %s\n"
+            "  eider worker --join %s\n"
+            "`eider node add --machine` prints the command for further machines, `eider user add "
+            "NAME`\n"
+            "what a person runs to use the cluster from her own.\n",
+            host, master, master, node);
+    free(master);
+    free(node);
+    ei_cluster_address_release(&address);
     return rc;
 }
 
-static int start(struct ei_cli *c, const struct ei_local_options *o) {
-    static const char *const kept[][2] = {{"cores", "cores-per-worker"},
-                                          {"memory", "memory-per-worker"},
-                                          {"spark-port", "spark-port"},
-                                          {NULL, NULL}};
-    struct ei_error e = {0};
-    struct ei_cluster_address address = {0};
-    if (ei_local_start(o, &e) != 0 || ei_cluster_find(o->data_dir, &address, &e) != 0 ||
-        ei_up_remember(o->data_dir, c, kept, &e) != 0)
-        return ei_cli_fail(&e);
-    int rc = 0;
-    if (!c->quiet) {
-        (void)printf("cluster ready at %s\nOn each other machine, within an hour, as many masters "
-                     "as make 3 or 5, and workers:\n",
-                     o->host);
-        rc = print_token(&address, "master", "master", MASTERS_MORE, &e) != 0 ||
-                     print_token(&address, "node", "worker", 0, &e) != 0
-                 ? -1
-                 : 0;
-        if (rc == 0)
-            (void)printf("`eider gateway --join` with the worker's token answers SQL there, too, "
-                         "also when this machine is lost.\n`eider master add` and `eider node "
-                         "add` print new ones, `eider user add NAME` what a person runs to\nuse "
-                         "the cluster from another machine.\n");
+/* As `eider up`, which has other names for some options. */
+static int start(const struct ei_cli *c, const char *host) {
+    static const char *const NAMES[][2] = {{"cores", "cores-per-worker"},
+                                           {"memory", "memory-per-worker"},
+                                           {"port", "port"},
+                                           {"spark-port", "spark-port"}};
+    struct ei_cli *up = ei_calloc(1, sizeof *up);
+    *up =
+        (struct ei_cli){.command = ei_command_named("up"), .data_dir = c->data_dir, .quiet = true};
+    for (size_t i = 0; i < EI_ARRAY_LEN(NAMES); i++) {
+        const struct ei_cli_option *options = up->command->options;
+        const char *value = ei_cli_get(c, NAMES[i][0]);
+        up->values[ei_option_find(options, NAMES[i][1], strlen(NAMES[i][1]), 0) - options] = value;
+        if (value != NULL)
+            up->given[up->given_count++] = (struct ei_cli_given){NAMES[i][1], value};
     }
-    ei_cluster_address_release(&address);
-    return rc == 0 ? 0 : ei_cli_fail(&e);
+    int code = ei_up(up, host);
+    free(up);
+    return code;
 }
 
 int ei_cmd_cluster_init(struct ei_cli *c) {
-    long port, cores, spark;
+    long cores;
     char found[INET_ADDRSTRLEN];
     const char *host = ei_cli_get(c, "address"), *size = ei_cli_get(c, "memory");
-    if (ei_cli_number(c, "port", 1, 65535, EI_MASTER_PORT, &port) != 0 ||
-        ei_cli_number(c, "cores", 1, 1024, ei_cpu_count(), &cores) != 0 ||
-        ei_cli_number(c, "spark-port", 0, 65535, EI_CLI_SPARK_PORT, &spark) != 0)
+    bool service;
+    if (ei_cli_number(c, "cores", 1, 1024, 0, &cores) != 0 || ei_service_wanted(c, &service) != 0)
         return 2;
     if (host == NULL) {
         find_address(found);
@@ -216,22 +260,17 @@ int ei_cmd_cluster_init(struct ei_cli *c) {
     }
     if (host[0] == '\0')
         return ei_cli_usage("this machine has no address in a network: name one with --address");
-    uint64_t memory =
-        size != NULL ? ei_cli_size(size) : ei_memory_total_bytes() / 100 * MEMORY_SHARE_PERCENT;
-    if (memory < 64 << 20)
+    if (size != NULL && ei_cli_size(size) < 64 << 20)
         return ei_cli_usage("--memory must be a size of at least 64MB such as 4GB, not '%s'", size);
-    char *data_dir = ei_cli_data_dir(c), *spark_port = ei_asprintf("%ld", spark);
-    struct ei_local_options o = {.data_dir = data_dir,
-                                 .args = {"--spark-port", spark_port},
-                                 .arg_count = 2,
-                                 .masters = 1,
-                                 .workers = 1,
-                                 .cores_per_worker = cores,
-                                 .memory_per_worker_bytes = memory,
-                                 .port = port,
-                                 .host = host};
-    int code = start(c, &o);
-    free(spark_port);
+    struct ei_error e = {0};
+    char *data_dir = ei_cli_data_dir(c);
+    int code = start(c, host);
+    if (code == 0 && ((service && ei_service_of_cluster(data_dir, &e) != 0) ||
+                      (!c->quiet && print_commands(data_dir, host, &e) != 0)))
+        code = ei_cli_fail(&e);
+    if (code == 0 && service && !c->quiet)
+        (void)puts("It is the service " EI_SERVICE_OF_CLUSTER
+                   ", which comes back with this machine.");
     free(data_dir);
     return code;
 }

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define EXPORT_PAGE 5000 /* jobs of one answer */
+
 static int ask(struct ei_cli *c, const char *method, const char *path, ei_cli_show show) {
     return ei_cli_ask(c, false, method, path, NULL, show);
 }
@@ -103,6 +105,22 @@ static void put_if(struct ei_table *t, bool known, int64_t n) {
         ei_table_puts(t, "");
 }
 
+static void put_age(struct ei_table *t, int64_t now_ms, int64_t started_ms) {
+    long long s = EI_MAX(now_ms - started_ms, 0) / 1000;
+    char text[32] = "";
+    if (started_ms != 0)
+        (void)snprintf(text, sizeof text, "%lld%c",
+                       s < 120      ? s
+                       : s < 7200   ? s / 60
+                       : s < 172800 ? s / 3600
+                                    : s / 86400,
+                       s < 120      ? 's'
+                       : s < 7200   ? 'm'
+                       : s < 172800 ? 'h'
+                                    : 'd');
+    ei_table_puts(t, text);
+}
+
 /* Where workers are not root, nobody has rights of her own. */
 static void say_who(struct json_object *processes) {
     for (size_t i = 0; i < json_object_array_length(processes); i++) {
@@ -127,10 +145,10 @@ static void show_status(struct ei_cli *c, struct json_object *o, enum ei_output 
         ei_cli_print_json(o);
         return;
     }
-    static const char *const NAMES[] = {"role",  "name", "pid",    "state", "ports",
-                                        "cores", "busy", "memory", "user",  "runs as"};
+    static const char *const NAMES[] = {"role", "name",   "pid",  "state",   "ports",   "cores",
+                                        "busy", "memory", "user", "runs as", "version", "up"};
     struct ei_table t;
-    ei_cli_put_header(&t, NAMES, "llrllrrrll");
+    ei_cli_put_header(&t, NAMES, "llrllrrrlllr");
     struct json_object *list = NULL;
     size_t n =
         json_object_object_get_ex(o, "processes", &list) ? json_object_array_length(list) : 0;
@@ -147,11 +165,15 @@ static void show_status(struct ei_cli *c, struct json_object *o, enum ei_output 
         ei_cli_put_bytes(&t, ei_cli_int(p, "rss_bytes"));
         ei_table_puts(&t, ei_cli_text(p, "user"));
         ei_table_puts(&t, ei_cli_text(p, "account"));
+        ei_table_puts(&t, ei_cli_version_of(o, p));
+        put_age(&t, ei_cli_int(o, "now_ms"), ei_cli_int(p, "started_ms"));
     }
     ei_table_print(&t, form);
     ei_table_release(&t);
-    if (form == EI_OUTPUT_TABLE && list != NULL)
+    if (form == EI_OUTPUT_TABLE && list != NULL) {
+        ei_cli_say_versions(o, "\n");
         say_who(list);
+    }
 }
 
 int ei_cmd_status(struct ei_cli *c) {
@@ -193,13 +215,11 @@ static void show_jobs(struct ei_cli *c, struct json_object *o, enum ei_output fo
 }
 
 /* ?limit= and the filters; -1 and a sentence if one of them is wrong. */
-static int list_path(const struct ei_cli *c, struct ei_buf *path, long *limit) {
+static int list_path(const struct ei_cli *c, struct ei_buf *path, long limit) {
     static const char *const filters[][2] = {
         {"state", "state"}, {"queue", "queue"}, {"user", "user"}, {"grep", "text"}};
     static const char *const times[] = {"since", "until"};
-    if (ei_cli_number(c, "limit", 1, 1000000, 20, limit) != 0)
-        return -1;
-    ei_buf_printf(path, "/v1/jobs?limit=%ld", *limit);
+    ei_buf_printf(path, "/v1/jobs?limit=%ld", limit);
     for (size_t i = 0; i < EI_ARRAY_LEN(filters); i++) {
         if (ei_cli_get(c, filters[i][0]) == NULL)
             continue;
@@ -220,7 +240,8 @@ static int list_path(const struct ei_cli *c, struct ei_buf *path, long *limit) {
     return 0;
 }
 
-/* The masters look at some thousands at a time: what they find goes into one list. */
+/* The masters look at some thousands at a time: what they find goes into one list, or
+ * without one is printed as it comes. */
 static int read_jobs(const struct ei_cluster_address *cluster, const char *path, size_t limit,
                      struct json_object *jobs, struct ei_error *e) {
     int64_t next = 0;
@@ -232,36 +253,48 @@ static int read_jobs(const struct ei_cluster_address *cluster, const char *path,
         if (rc != 0)
             return -1;
         size_t n = json_object_object_get_ex(o, "jobs", &list) ? json_object_array_length(list) : 0;
-        for (size_t i = 0; i < n && json_object_array_length(jobs) < limit; i++)
-            json_object_array_add(jobs, json_object_get(json_object_array_get_idx(list, i)));
+        for (size_t i = 0; i < n && limit > 0; i++, limit--)
+            if (jobs != NULL)
+                json_object_array_add(jobs, json_object_get(json_object_array_get_idx(list, i)));
+            else
+                ei_cli_print_json(json_object_array_get_idx(list, i));
         next = ei_cli_int(o, "next");
         json_object_put(o);
-    } while (next != 0 && json_object_array_length(jobs) < limit);
+    } while (next != 0 && limit > 0);
     return 0;
 }
 
-int ei_cmd_job_list(struct ei_cli *c) {
-    struct ei_cluster_address cluster;
+/* Returns the exit code. */
+static int find_jobs(const struct ei_cli *c, long page, size_t limit, struct json_object *jobs) {
+    struct ei_cluster_address cluster = {0};
     struct ei_buf path = {0};
     struct ei_error e = {0};
+    int code = list_path(c, &path, page) != 0 ? 2
+               : ei_cli_cluster(c, &cluster, &e) != 0 ||
+                       read_jobs(&cluster, path.data, limit, jobs, &e) != 0
+                   ? ei_cli_fail(&e)
+                   : 0;
+    ei_cluster_address_release(&cluster);
+    ei_buf_release(&path);
+    return code;
+}
+
+int ei_cmd_job_list(struct ei_cli *c) {
     enum ei_output form;
     long limit;
-    if (ei_cli_output(c, &form) != 0 || list_path(c, &path, &limit) != 0) {
-        ei_buf_release(&path);
+    if (ei_cli_output(c, &form) != 0 || ei_cli_number(c, "limit", 1, 1000000, 20, &limit) != 0)
         return 2;
-    }
     struct json_object *o = json_object_new_object(), *jobs = json_object_new_array();
     json_object_object_add(o, "jobs", jobs);
-    int rc = ei_cli_cluster(c, &cluster, &e);
-    if (rc == 0) {
-        rc = read_jobs(&cluster, path.data, (size_t)limit, jobs, &e);
-        ei_cluster_address_release(&cluster);
-    }
-    if (rc == 0)
+    int code = find_jobs(c, limit, (size_t)limit, jobs);
+    if (code == 0)
         show_jobs(c, o, form);
     json_object_put(o);
-    ei_buf_release(&path);
-    return rc == 0 ? 0 : ei_cli_fail(&e);
+    return code;
+}
+
+int ei_cmd_job_export(struct ei_cli *c) {
+    return find_jobs(c, EXPORT_PAGE, SIZE_MAX, NULL);
 }
 
 static void show_stages(struct json_object *o) {

@@ -2,7 +2,9 @@
 #include "cli/cli.h"
 #include "cli/order.h"
 #include "cli/up_settings.h"
+#include "cli/words.h"
 #include "base/mem.h"
+#include "master/master.h"
 #include "os/os.h"
 #include "rpc/address.h"
 
@@ -145,20 +147,9 @@ static void show_spark(const struct ei_cli *c, const char *address) {
                      port != NULL ? port : "15002");
 }
 
-/* All but the number of masters, which the supervisor knows. */
-static int remember(const struct ei_cli *c, const char *data_dir, struct ei_error *e) {
-    const char *names[EI_CLI_OPTIONS_MAX + 1][2] = {{NULL}};
-    size_t n = 0;
-    for (const struct ei_cli_option *o = c->command->options; o->name != NULL; o++)
-        if (strcmp(o->name, "masters") != 0)
-            names[n][0] = names[n][1] = o->name, n++;
-    return ei_up_remember(data_dir, c, (const char *const(*)[2])names, e);
-}
-
-static int start(struct ei_cli *c, const struct ei_local_options *o) {
+static int start(struct ei_cli *c, const struct ei_local_options *o, const struct ei_config *s) {
     struct ei_error e = {0};
     int64_t begin = ei_now_us();
-    int code = 0;
     struct ei_cluster_address address = {0};
     char *master = ei_path_join(o->data_dir, "master");
     bool is_new = access(master, F_OK) != 0;
@@ -167,9 +158,9 @@ static int start(struct ei_cli *c, const struct ei_local_options *o) {
     int64_t took_us = ei_now_us() - begin;
     if (up && !is_new && o->workers_before > o->workers)
         ei_up_take_away(&address, o->workers, o->workers_before);
-    if (!up || remember(c, o->data_dir, &e) != 0) {
-        code = ei_cli_fail(&e);
-    } else if (!c->quiet) {
+    int code = !up || ei_up_remember(o->data_dir, c, &e) != 0 ? ei_cli_fail(&e)
+                                                              : ei_config_apply(o->data_dir, s);
+    if (code == 0 && !c->quiet) {
         (void)printf(
             "cluster ready in %lld ms: %zu master%s, 1 gateway, %ld worker%s x %ld core%s\n",
             (long long)(took_us / 1000), address.masters->count,
@@ -187,7 +178,8 @@ static int start(struct ei_cli *c, const struct ei_local_options *o) {
     return code;
 }
 
-static int up(struct ei_cli *c, struct ei_local_options *o) {
+static int read_options(const struct ei_cli *c, struct ei_local_options *o,
+                        struct argument_list *list) {
     long cores;
     if (ei_cli_number(c, "masters", 1, 5, 0, &o->masters) != 0 ||
         ei_cli_number(c, "workers", 1, WORKERS_MAX, 1, &o->workers) != 0 ||
@@ -198,6 +190,10 @@ static int up(struct ei_cli *c, struct ei_local_options *o) {
     if (o->masters != 0 && o->masters % 2 == 0)
         return ei_cli_usage("--masters must be 1, 3 or 5: of an even number no more may fail than "
                             "of one less");
+    if (o->host != NULL && o->port == 0)
+        o->port = EI_MASTER_PORT;
+    if (o->host != NULL && o->masters == 0)
+        o->masters = 1;
     o->cores_per_worker = cores != 0 ? cores : EI_MAX(1, ei_cpu_count() / o->workers);
     o->memory_per_worker_bytes =
         ei_memory_total_bytes() / 100 * MEMORY_SHARE_PERCENT / (uint64_t)o->workers;
@@ -209,15 +205,30 @@ static int up(struct ei_cli *c, struct ei_local_options *o) {
                                 "not '%s'",
                                 size);
     }
-    struct argument_list list = {0};
     int code = 0;
     for (size_t i = 0; i < EI_ARRAY_LEN(SETTINGS) && code == 0; i++)
-        code = add_setting(c, o, &list, &SETTINGS[i]);
-    if (code == 0)
-        code = start(c, o);
+        code = add_setting(c, o, list, &SETTINGS[i]);
+    return code;
+}
+
+/* Without settings it only looks at the options. */
+static int up(struct ei_cli *c, struct ei_local_options *o, const struct ei_config *s) {
+    struct argument_list list = {0};
+    int code = read_options(c, o, &list);
+    if (code == 0 && s != NULL)
+        code = start(c, o, s);
     for (size_t i = 0; i < list.count; i++)
         free(list.items[i]);
     return code;
+}
+
+int ei_up_check(const char *option, const char *value) {
+    struct ei_cli c = {.command = ei_command_named("up")};
+    struct ei_local_options o = {0};
+    const struct ei_cli_option *options = c.command->options;
+    c.values[ei_option_find(options, option, strlen(option), 0) - options] =
+        value[0] != '\0' ? value : NULL;
+    return up(&c, &o, NULL);
 }
 
 /* How many workers of its own the cluster had; of a cluster for this machine alone, all are. */
@@ -228,17 +239,29 @@ static long workers_before(const char *data_dir, struct json_object *kept) {
     return kept == NULL && !shared ? WORKERS_MAX : (long)EI_MAX(ei_cli_int(kept, "workers"), 1);
 }
 
-int ei_cmd_up(struct ei_cli *c) {
+int ei_up(struct ei_cli *c, const char *host) {
     char *data_dir = ei_cli_data_dir(c);
-    struct ei_local_options o = {.data_dir = data_dir};
-    struct json_object *kept = NULL;
+    struct ei_local_options o = {.data_dir = data_dir, .host = host};
+    struct json_object *started = NULL;
+    struct ei_config s = {0};
     struct ei_error e = {0};
-    int rc = ei_up_recall(c, data_dir, &kept, &e);
-    o.workers_before = rc == 0 ? workers_before(data_dir, kept) : 0;
-    int code = rc == 0 ? up(c, &o) : ei_cli_fail(&e);
-    json_object_put(kept);
+    int code =
+        ei_up_started(data_dir, &started, &e) != 0 || ei_up_recall(data_dir, started, &s, &e) != 0
+            ? ei_cli_fail(&e)
+            : ei_config_check(&s);
+    if (code == 0) {
+        o.workers_before = workers_before(data_dir, started);
+        ei_up_fill(c, &s);
+        code = up(c, &o, &s);
+    }
+    ei_config_release(&s);
+    json_object_put(started);
     free(data_dir);
     return code;
+}
+
+int ei_cmd_up(struct ei_cli *c) {
+    return ei_up(c, NULL);
 }
 
 int ei_cmd_down(struct ei_cli *c) {

@@ -35,7 +35,28 @@ static const struct ei_cli_option UP_OPTIONS[] = {
     {NULL, 0, NULL, NULL},
 };
 
+#define SERVICE_OPTION                                                                             \
+    {                                                                                              \
+        "service", 0, "yes|no",                                                                    \
+            "come back with the machine (default: for root, where systemd runs and no data "       \
+            "directory is named)"                                                                  \
+    }
+
+static const struct ei_cli_option JOIN_OPTIONS[] = {
+    {"name", 0, "NAME", "its name in the cluster (default: the machine's)"},
+    {"cores", 0, "C", "task slots of the worker here (default: all cores)"},
+    {"memory", 0, "SIZE", "memory for its tasks, e.g. 4GB (default: half of the machine's)"},
+    {"label", 0, "LABEL", "for jobs that ask for it; may be given several times"},
+    {"resource", 0, "NAME=N", "that tasks can ask for, such as gpu=2; likewise"},
+    {"listen", 0, "HOST:PORT", "of the worker (default: a free port)"},
+    {"master-listen", 0, "HOST:PORT", "of the master (default: port 7700)"},
+    {"gateway-listen", 0, "HOST:PORT", "of the gateway (default: port 7701)"},
+    SERVICE_OPTION,
+    {NULL, 0, NULL, NULL},
+};
+
 static const struct ei_cli_option INIT_OPTIONS[] = {
+    SERVICE_OPTION,
     {"address", 0, "HOST",
      "how the others reach this machine (default: its address in the network)"},
     {"port", 0, "P", "port of the master (default 7700; gateways: 7701)"},
@@ -77,15 +98,34 @@ static const struct ei_cli_option WORKER_OPTIONS[] = {
     {"memory", 0, "BYTES", "memory for tasks (default: half of the machine's)"},
     {"label", 0, "LABEL", "for jobs that ask for it; may be given several times"},
     {"resource", 0, "NAME=N", "that tasks can ask for, such as gpu=2; likewise"},
+    {"slurm", 0, NULL,
+     "in a job of Slurm: name, cores and memory are those that it gave this node"},
     {"accounts", 0, "FILE", "whose queries and programs run as whom: lines USER ACCOUNT"},
     {"tables-dir", 0, "DIR",
      "of the cluster's own tables, if they lie on a disk that machines share"},
     {NULL, 0, NULL, NULL},
 };
 
+#define ADD_OPTION_LIST                                                                            \
+    {"valid", 0, "D", "how long the command can be used (default 1h)"}, {                          \
+        "uses", 0, "N", "by how many processes, or machines (default 1; 0 = any number)"           \
+    }
+
+static const struct ei_cli_option NODE_ADD_OPTIONS[] = {
+    ADD_OPTION_LIST,
+    {"machine", 0, NULL, "for `eider join`: a worker and a gateway that stay, and a ticket"},
+    {"user", 0, "NAME", "whose ticket that is (default: node)"},
+    {NULL, 0, NULL, NULL},
+};
+
+static const struct ei_cli_option PROFILE_OPTIONS[] = {
+    {"for", 0, "D", "how long it is watched: 500ms, 10s (default 2s, at most 20s)"},
+    {"folded", 0, NULL, "a line for each stack, as tools for flame graphs read them"},
+    {NULL, 0, NULL, NULL},
+};
+
 static const struct ei_cli_option ADD_OPTIONS[] = {
-    {"valid", 0, "D", "how long the command can be used (default 1h)"},
-    {"uses", 0, "N", "by how many processes (default 1; 0 = any number)"},
+    ADD_OPTION_LIST,
     {NULL, 0, NULL, NULL},
 };
 
@@ -419,9 +459,8 @@ static const struct ei_cli_option HELP_OPTIONS[] = {
 
 const struct ei_command EI_COMMANDS[] = {
     {"up", "", "start a cluster on this machine",
-     "After `eider down` it is the same cluster: an option that is not given keeps its last "
-     "value,\n"
-     "an empty one (--label '') goes back to the default.\n",
+     "After `eider down` it is the same cluster: options stay in eider.yaml of the data directory, "
+     "and\nan empty one (--label '') goes back to the default.\n",
      UP_OPTIONS, 0, ei_cmd_up},
     {"down", "", "stop the cluster that `up` started", NULL, NULL, 0, ei_cmd_down},
     {"status", "", "show the processes of the cluster", NULL, NULL, 0, ei_cmd_status},
@@ -475,6 +514,16 @@ const struct ei_command EI_COMMANDS[] = {
     {"explain", "[SQL]", "show how a query is split into stages", NULL, SQL_OPTIONS, 1,
      ei_cmd_explain},
     {"job list", "", "list jobs, newest first", NULL, JOB_LIST_OPTIONS, 0, ei_cmd_job_list},
+    {"job export", "", "print all jobs that are kept, one line of JSON each",
+     "  eider job export --since 7d > jobs.jsonl\n"
+     "  eider sql \"SELECT user, count(*), avg(elapsed_ms) FROM 'jobs.jsonl' GROUP BY ALL\"\n",
+     JOB_LIST_OPTIONS + 1, 0, ei_cmd_job_export},
+    {"job stacks", "ID", "show what each running task of a job does now", NULL, NULL, 1,
+     ei_cmd_job_stacks},
+    {"job profile", "ID", "show where the running tasks of a job spend their time",
+     "Of SQL its operators; of programs their processes, what they wait for, and their functions "
+     "where the\nworker's machine has eu-stack (Debian: elfutils) or py-spy.\n",
+     PROFILE_OPTIONS, 1, ei_cmd_job_profile},
     {"job show", "ID", "show a job's stages with times and sizes", NULL, NULL, 1, ei_cmd_job_show},
     {"job submit", "[SQL]", "start a statement that goes on by itself; prints the job's id",
      "A query's result can be read with `eider job result ID` for a day, or for --keep. COPY, "
@@ -578,6 +627,27 @@ const struct ei_command EI_COMMANDS[] = {
      "It starts a master, a gateway and a worker here, and prints the commands for the others.\n"
      "Afterwards `eider down` and `eider up` stop and start what runs here.\n",
      INIT_OPTIONS, 0, ei_cmd_cluster_init},
+    {"join", "[TOKEN [TICKET]]", "make this machine a member of a cluster",
+     "`eider cluster init` and `eider node add --machine` print the whole command. It starts a "
+     "worker,\n"
+     "a gateway and, with a master's token, a master, which are started again when they die; then "
+     "all\n"
+     "commands work here. Without a token it starts what ran before, with this program: after a "
+     "restart\n"
+     "of the machine, `eider leave` or an upgrade.\n",
+     JOIN_OPTIONS, 2, ei_cmd_join},
+    {"leave", "", "stop what `eider join` started",
+     "`eider node drain NAME` before it loses no work; `eider master remove` and `node remove` "
+     "take the\nmachine out for good.\n",
+     NULL, 0, ei_cmd_leave},
+    {"config check", "[FILE]",
+     "look for what is wrong in the cluster's eider.yaml, or in another file", NULL, NULL, 1,
+     ei_cmd_config_check},
+    {"config show", "", "show each setting with the line that it comes from", NULL, NULL, 0,
+     ei_cmd_config_show},
+    {"config apply", "", "make the running cluster follow its eider.yaml",
+     "Queues, users, alerts and accounts change at once; it says which settings need a restart.\n",
+     NULL, 0, ei_cmd_config_apply},
     {"cluster deploy", "FILE", "bring other machines into the cluster, over ssh",
      "It copies this program to each machine that the file names, and starts there what stands "
      "behind\nthe name, or a worker. What is there already is left alone, so it can be run again "
@@ -600,8 +670,8 @@ const struct ei_command EI_COMMANDS[] = {
     {"disconnect", "", "forget the cluster that `eider connect` named",
      "The ticket stays good: `eider user remove NAME` makes it void.\n", NULL, 0,
      ei_cmd_disconnect},
-    {"node add", "", "print a command that adds a worker on another machine", NULL, ADD_OPTIONS, 0,
-     ei_cmd_node_add},
+    {"node add", "", "print a command that adds a worker on another machine", NULL,
+     NODE_ADD_OPTIONS, 0, ei_cmd_node_add},
     {"master add", "", "print a command that adds a master on another machine",
      "Of 3 masters one may die, of 5 two. A master on another machine is a copy of all that the "
      "cluster\nmust not forget, and gets the key of its authority.\n",
@@ -708,7 +778,8 @@ const struct ei_command EI_COMMANDS[] = {
     {"bench kv", "", "measure writes of the coordination service",
      "Each client has a connection, puts a value of 256 bytes and waits until it is safe.\n",
      BENCH_KV_OPTIONS, 0, ei_cmd_bench_kv},
-    {"version", "", "print the version", NULL, NULL, 0, ei_cmd_version},
+    {"version", "", "print the version, and which processes of the cluster have another one", NULL,
+     NULL, 0, ei_cmd_version},
     {"completion", "bash|zsh|fish", "print what a shell needs to complete eider's words",
      "For this shell alone: source <(eider completion bash); for fish: eider completion fish | "
      "source.\n"

@@ -14,6 +14,7 @@
  * The steps go out in an order in which each comes behind those that it needs. */
 #include "cli/program.h"
 
+#include "cli/yaml.h"
 #include "base/mem.h"
 #include "os/os.h"
 #include "text/indices.h"
@@ -105,23 +106,6 @@ struct graph {
 
 /* ---- places ---- */
 
-static int line_of(struct fy_node *node) {
-    struct fy_token *token = node != NULL ? fy_node_get_scalar_token(node) : NULL;
-    const struct fy_mark *mark = token != NULL ? fy_token_start_mark(token) : NULL;
-    return mark != NULL ? mark->line + 1 : 0;
-}
-
-/* The line of the first scalar in it. */
-static int first_line(struct fy_node *node) {
-    void *at = NULL;
-    if (node == NULL || fy_node_is_scalar(node))
-        return line_of(node);
-    if (fy_node_is_sequence(node))
-        return first_line(fy_node_sequence_iterate(node, &at));
-    struct fy_node_pair *pair = fy_node_mapping_iterate(node, &at);
-    return pair != NULL ? line_of(fy_node_pair_key(pair)) : 0;
-}
-
 static bool in_word(char c) {
     return isalnum((unsigned char)c) || c == '_';
 }
@@ -145,7 +129,7 @@ static int line_holding(struct fy_node *node, const char *text) {
     void *at = NULL;
     int line = 0;
     if (s != NULL)
-        return holds(s, n, text) ? line_of(node) : 0;
+        return holds(s, n, text) ? ei_yaml_line(node) : 0;
     if (node != NULL && fy_node_is_sequence(node))
         for (struct fy_node *i; line == 0 && (i = fy_node_sequence_iterate(node, &at)) != NULL;)
             line = line_holding(i, text);
@@ -174,13 +158,6 @@ static int fail_at(const struct graph *g, int line, const char *fmt, ...) {
     (void)ei_fail(g->e, EI_USAGE, "%s:%d: %s", g->path, line, text.data);
     ei_buf_release(&text);
     return -1;
-}
-
-/* The caller frees; NULL if it is no scalar. */
-static char *text_of(struct fy_node *node) {
-    size_t n = 0;
-    const char *s = node != NULL && fy_node_is_scalar(node) ? fy_node_get_scalar(node, &n) : NULL;
-    return s == NULL ? NULL : ei_strndup(s, n);
 }
 
 /* ---- values ---- */
@@ -245,7 +222,7 @@ static int add_scalar(const struct graph *g, const struct key *k, const char *te
 static int add_list(const struct graph *g, const struct key *k, struct fy_node *node, int line,
                     struct json_object *out) {
     struct json_object *list = json_object_new_array();
-    char *text = text_of(node);
+    char *text = ei_yaml_text(node);
     void *at = NULL;
     json_object_object_add(out, k->member, list);
     if (text != NULL && k->kind == KIND_RUN) {
@@ -260,8 +237,8 @@ static int add_list(const struct graph *g, const struct key *k, struct fy_node *
     if (!fy_node_is_sequence(node))
         return wrong(g, line, k, "a list of texts");
     for (struct fy_node *item; (item = fy_node_sequence_iterate(node, &at)) != NULL;) {
-        if ((text = text_of(item)) == NULL)
-            return wrong(g, first_line(item), k, "a list of texts, without lists inside");
+        if ((text = ei_yaml_text(item)) == NULL)
+            return wrong(g, ei_yaml_first_line(item), k, "a list of texts, without lists inside");
         json_object_array_add(list, json_object_new_string(text));
         free(text);
     }
@@ -276,8 +253,9 @@ static int add_map(const struct graph *g, const struct key *k, struct fy_node *n
     if (!fy_node_is_mapping(node))
         return wrong(g, line, k, "a mapping of names to values");
     for (struct fy_node_pair *pair; (pair = fy_node_mapping_iterate(node, &at)) != NULL;) {
-        char *name = text_of(fy_node_pair_key(pair)), *value = text_of(fy_node_pair_value(pair));
-        int where = line_of(fy_node_pair_key(pair));
+        char *name = ei_yaml_text(fy_node_pair_key(pair)),
+             *value = ei_yaml_text(fy_node_pair_value(pair));
+        int where = ei_yaml_line(fy_node_pair_key(pair));
         char *end = value;
         double amount = value != NULL ? strtod(value, &end) : 0;
         int rc = 0;
@@ -309,7 +287,7 @@ static int read_value(struct graph *g, const struct key *k, struct fy_node *node
         return add_list(g, k, node, line, out);
     if (k->kind == KIND_TEXTS || k->kind == KIND_AMOUNTS)
         return add_map(g, k, node, line, out);
-    char *text = text_of(node);
+    char *text = ei_yaml_text(node);
     if (text == NULL)
         return wrong(g, line, k, "one value, not a list or a mapping");
     int rc = add_scalar(g, k, text, line, out);
@@ -332,8 +310,8 @@ static int read_mapping(struct graph *g, const struct key *keys, struct fy_node 
     if (node == NULL || !fy_node_is_mapping(node))
         return fail_at(g, line, "a mapping like \"name: value\" is expected here");
     for (struct fy_node_pair *pair; (pair = fy_node_mapping_iterate(node, &at)) != NULL;) {
-        int where = line_of(fy_node_pair_key(pair));
-        char *name = text_of(fy_node_pair_key(pair));
+        int where = ei_yaml_line(fy_node_pair_key(pair));
+        char *name = ei_yaml_text(fy_node_pair_key(pair));
         const struct key *k = keys;
         while (name != NULL && k->name != NULL && strcmp(k->name, name) != 0)
             k++;
@@ -362,8 +340,8 @@ static int read_steps(struct graph *g, struct fy_node *node, int line) {
     for (struct fy_node_pair *pair; (pair = fy_node_mapping_iterate(node, &at)) != NULL;) {
         EI_GROW(g->steps, g->count, g->capacity);
         struct step *s = &g->steps[g->count];
-        *s = (struct step){.name = text_of(fy_node_pair_key(pair)),
-                           .line = line_of(fy_node_pair_key(pair)),
+        *s = (struct step){.name = ei_yaml_text(fy_node_pair_key(pair)),
+                           .line = ei_yaml_line(fy_node_pair_key(pair)),
                            .node = fy_node_pair_value(pair),
                            .body = json_object_new_object()};
         g->count++;
@@ -606,45 +584,16 @@ static int connect(struct graph *g, struct json_object *body) {
 
 /* ---- the file ---- */
 
-/* The line of a second document, which would be passed over; 0: there is none. */
-static int second_document(const struct ei_buf *text, int root_line) {
-    const char *p = text->data, *end = p + text->len;
-    for (int line = 1; p != NULL && p < end; line++) {
-        if (line > root_line && end - p >= 3 && memcmp(p, "---", 3) == 0)
-            return line;
-        p = memchr(p, '\n', (size_t)(end - p));
-        p = p != NULL ? p + 1 : NULL;
-    }
-    return 0;
-}
-
 static int read_text(struct graph *g, const struct ei_buf *text, struct json_object *body) {
-    struct fy_diag_cfg quiet;
-    fy_diag_cfg_default(&quiet);
-    quiet.fp = NULL;
-    struct fy_diag *diag = fy_diag_create(&quiet);
-    EI_ASSERT(diag != NULL);
-    fy_diag_set_collect_errors(diag, true);
-    struct fy_parse_cfg cfg = {.flags = FYPCF_QUIET | FYPCF_DEFAULT_PARSE | FYPCF_RESOLVE_DOCUMENT,
-                               .diag = diag};
-    struct fy_document *doc =
-        fy_document_build_from_string(&cfg, text->data != NULL ? text->data : "", text->len);
+    struct fy_document *doc = NULL;
+    if (ei_yaml_parse(g->path, text, "job", &doc, g->e) != 0)
+        return -1;
     struct fy_node *root = doc != NULL ? fy_document_root(doc) : NULL;
-    void *at = NULL;
-    int rc = -1;
-    const struct fy_diag_error *first = fy_diag_errors_iterate(diag, &at);
-    if (first != NULL) {
-        (void)fail_at(g, first->line, "this is no YAML: %s", first->msg);
-    } else if (root == NULL) {
-        (void)fail_at(g, 1, "the file is empty");
-    } else if (second_document(text, first_line(root)) > 0) {
-        (void)fail_at(g, second_document(text, first_line(root)),
-                      "a second document begins here: a file holds one job");
-    } else if (read_mapping(g, JOB_KEYS, root, 1, body) == 0) {
+    int rc = root == NULL ? fail_at(g, 1, "the file is empty")
+                          : read_mapping(g, JOB_KEYS, root, 1, body);
+    if (rc == 0)
         rc = g->count > 0 ? connect(g, body) : fail_at(g, 1, "there are no \"steps\"");
-    }
     fy_document_destroy(doc);
-    fy_diag_destroy(diag);
     return rc;
 }
 

@@ -7,7 +7,8 @@ deploy_script = custom_target('deploy_script', input: 'deploy/remote.sh', output
   command: [find_program('python3'), files('../../tools/embed_text.py'), '@OUTPUT@', 'ei_deploy_script', '@INPUT@'])
 cli_lib = static_library('ei_cli',
   completions, deploy_script,
-  'deploy/deploy.c', 'deploy/hosts.c', 'deploy/remote.c',
+  'deploy/deploy.c', 'deploy/hosts.c', 'deploy/join.c', 'deploy/remote.c', 'deploy/service.c',
+  'cmd_config.c', 'cmd_profile.c', 'cmd_version.c', 'parse.c', 'config.c', 'yaml.c',
   'sample.c', 'ask.c',
   'cmd_admin.c',
   'cmd_alerts.c',
@@ -73,7 +74,7 @@ cli_lib = static_library('ei_cli',
   'up_settings.c',
   'words.c',
   include_directories: inc,
-  dependencies: [base_dep, text_dep, wire_dep, records_dep, os_dep, pki_dep, http_dep, duck_dep, json_c_dep, fyaml_dep, expat_dep, ssl_dep, thread_dep])
+  dependencies: [base_dep, text_dep, wire_dep, records_dep, alert_dep, os_dep, pki_dep, http_dep, duck_dep, json_c_dep, fyaml_dep, expat_dep, ssl_dep, thread_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc)
 eider_exe = executable('eider', 'main.c', include_directories: inc,
   link_with: cli_lib,

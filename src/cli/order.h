@@ -45,6 +45,11 @@ void ei_cli_say_waits(const char *reason);
 bool ei_cli_has_ended(struct json_object *job);
 /* Its time limit ended it: exit code 124. */
 bool ei_cli_timed_out(struct json_object *job);
+/* Of a process in an answer of /v1/status; "" if it is not known. */
+const char *ei_cli_version_of(struct json_object *status, struct json_object *process);
+/* A line for each that has another one than this program; `before` stands before the first. */
+void ei_cli_say_versions(struct json_object *status, const char *before);
+
 void ei_cli_put_int(struct ei_table *t, int64_t n);
 void ei_cli_bytes(struct ei_buf *out, int64_t n); /* "1.5 MB" */
 void ei_cli_put_bytes(struct ei_table *t, int64_t n);

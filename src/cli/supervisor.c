@@ -12,7 +12,6 @@
 #include "gateway/gateway.h"
 #include "master/master.h"
 #include "os/cgroup.h"
-#include "duck/python.h"
 #include "os/os.h"
 #include "pki/pki.h"
 #include "worker/worker.h"
@@ -22,7 +21,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -71,6 +69,12 @@ static int make_exchanges(const struct supervisor *s, struct ei_error *e) {
     return rc;
 }
 
+static void add_doors(const struct supervisor *s, const char **argv, size_t *n) {
+    add_argument(argv, n, "--socket", s->socket_path);
+    if (s->spark_port != NULL)
+        add_argument(argv, n, "--spark-port", s->spark_port);
+}
+
 static int start_child(struct supervisor *s, struct child *c, struct ei_error *e) {
     static const struct ei_spawn_limits ordinary = {0}; /* its files are those of people */
     int pipe_fds[2];
@@ -113,9 +117,7 @@ static int start_child(struct supervisor *s, struct child *c, struct ei_error *e
         add_argument(argv, &n, "--tokens", s->tokens_path);
     }
     if (strcmp(c->role, "gateway") == 0)
-        add_argument(argv, &n, "--socket", s->socket_path);
-    if (strcmp(c->role, "gateway") == 0 && s->spark_port != NULL)
-        add_argument(argv, &n, "--spark-port", s->spark_port);
+        add_doors(s, argv, &n);
     argv[n] = NULL;
     struct ei_spawn spawn = {.argv = argv,
                              .log_path = log_name,
@@ -552,17 +554,6 @@ static int set_option(struct supervisor *s, int option, char *value) {
     return 0;
 }
 
-/* Programs of PySpark bring functions in Python: this key lets the gateway, and nobody else, have
- * them run. All children inherit it, and the name of Python that Spark's own variable has. */
-static void allow_python(void) {
-    const char *program = getenv("PYSPARK_PYTHON");
-    char key[33];
-    (void)snprintf(key, sizeof key, "%016" PRIx64 "%016" PRIx64, ei_random_u64(), ei_random_u64());
-    (void)setenv(EI_PYTHON_KEY, key, 0);
-    if (program != NULL)
-        (void)setenv(EI_PYTHON_PROGRAM, program, 0);
-}
-
 int ei_supervisor_main(int argc, char **argv) {
     static const struct option OPTIONS[] = {
         {"data-dir", required_argument, NULL, 'd'},   {"masters", required_argument, NULL, 'n'},
@@ -583,8 +574,6 @@ int ei_supervisor_main(int argc, char **argv) {
         s.masters < 0 || s.masters > MASTERS_MAX)
         return 2;
     (void)umask(077);
-    if (s.spark_port != NULL && strcmp(s.spark_port, "0") != 0)
-        allow_python();
     ei_log_setup("supervisor", EI_LOG_INFO, false);
     s.pki_dir = ei_path_join(s.data_dir, "pki");
     s.tokens_path = ei_path_join(s.data_dir, "tokens");

@@ -2,6 +2,7 @@
 #include "cli/supervisor.h"
 
 #include "base/mem.h"
+#include "duck/python.h"
 #include "os/os.h"
 #include "pki/pki.h"
 
@@ -200,6 +201,25 @@ static int make_token(struct supervisor *s, struct ei_error *e) {
     return rc;
 }
 
+/* Programs of PySpark bring functions in Python: this key lets the gateway, and nobody else, have
+ * them run. All children inherit it, and the name of Python that Spark's own variable has. */
+static int allow_python(const struct supervisor *s, struct ei_error *e) {
+    const char *program = getenv("PYSPARK_PYTHON");
+    char fresh[65], hash[65];
+    if (s->spark_port == NULL || strcmp(s->spark_port, "0") == 0)
+        return 0;
+    ei_token_create(fresh, hash);
+    ei_python_key_load(s->pki_dir);
+    (void)setenv(EI_PYTHON_KEY, fresh, 0);
+    if (program != NULL)
+        (void)setenv(EI_PYTHON_PROGRAM, program, 0);
+    const char *key = getenv(EI_PYTHON_KEY);
+    char *path = ei_path_join(s->pki_dir, EI_PYTHON_KEY_FILE);
+    int rc = s->shared && key != NULL ? ei_write_file_atomic(path, 0600, key, strlen(key), e) : 0;
+    free(path);
+    return rc;
+}
+
 /* Certificates are made anew at each start, the private keys never leave the directory. The
  * authority stays where processes of other machines have certificates of it. */
 int ei_supervisor_identity(struct supervisor *s, struct ei_error *e) {
@@ -209,7 +229,9 @@ int ei_supervisor_identity(struct supervisor *s, struct ei_error *e) {
     if (!stays && (ei_remove_tree(s->pki_dir, e) != 0 || ei_mkdirs(s->pki_dir, 0700, e) != 0 ||
                    ei_pki_create_ca(s->pki_dir, s->cluster_id, e) != 0))
         return -1;
-    return make_certificates(s, e) != 0 || make_token(s, e) != 0 ? -1 : make_accounts(s, e);
+    return make_certificates(s, e) != 0 || make_token(s, e) != 0 || allow_python(s, e) != 0
+               ? -1
+               : make_accounts(s, e);
 }
 
 int ei_supervisor_host(struct supervisor *s, struct ei_error *e) {

@@ -77,16 +77,27 @@ uint64_t ei_cli_size(const char *text) {
     return *end == '\0' && n < (1ULL << 20) << (40 - shift) ? n << shift : 0;
 }
 
-int ei_cli_fail(const struct ei_error *e) {
+static const char *about;
+
+void ei_cli_about(const char *place) {
+    about = place;
+}
+
+static void begin_sentence(void) {
     (void)fflush(stdout);
-    (void)fprintf(stderr, "eider: %s\n", e->text);
+    (void)fprintf(stderr, "eider: %s%s", about != NULL ? about : "", about != NULL ? ": " : "");
+}
+
+int ei_cli_fail(const struct ei_error *e) {
+    begin_sentence();
+    (void)fprintf(stderr, "%s\n", e->text);
     return ei_code_exit(e->code);
 }
 
 int ei_cli_usage(const char *fmt, ...) {
     va_list ap;
     va_start(ap, fmt);
-    (void)fputs("eider: ", stderr);
+    begin_sentence();
     (void)vfprintf(stderr, fmt, ap);
     (void)fputc('\n', stderr);
     va_end(ap);

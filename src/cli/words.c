@@ -46,6 +46,13 @@ const struct ei_command *ei_command_find(int argc, char **argv, int *words) {
     return NULL;
 }
 
+const struct ei_command *ei_command_named(const char *name) {
+    const struct ei_command *c = EI_COMMANDS;
+    while (strcmp(c->name, name) != 0)
+        c++;
+    return c;
+}
+
 const struct ei_cli_option *ei_option_find(const struct ei_cli_option *o, const char *name,
                                            size_t len, char letter) {
     for (; o != NULL && o->name != NULL; o++)
@@ -117,6 +124,13 @@ static void consider(struct nearest *n, const char *word, size_t len, const char
 
 static void consider_whole(struct nearest *n, const char *word) {
     consider(n, word, strlen(word), word, strlen(word));
+}
+
+const char *ei_option_nearest(const struct ei_cli_option *o, const char *typed) {
+    struct nearest n = nearest_to(typed);
+    for (; o != NULL && o->name != NULL; o++)
+        consider_whole(&n, o->name);
+    return n.best;
 }
 
 /* ---- sentences ---- */

@@ -8,6 +8,9 @@
 
 /* The command that the words begin with, NULL if there is none; *words: how many are its name. */
 const struct ei_command *ei_command_find(int argc, char **argv, int *words);
+const struct ei_command *ei_command_named(const char *name); /* of one that there is */
+/* The name that a wrong one most likely stands for, or NULL. */
+const char *ei_option_nearest(const struct ei_cli_option *o, const char *typed);
 /* By its long name, or by its letter unless that is 0. NULL: the table has none. */
 const struct ei_cli_option *ei_option_find(const struct ei_cli_option *o, const char *name,
                                            size_t len, char letter);

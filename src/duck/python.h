@@ -10,7 +10,6 @@
 #include "duck/api.h"
 #include "os/os.h"
 
-#define EI_PYTHON_KEY "EIDER_PYTHON_KEY"
 #define EI_PYTHON_PROGRAM "EIDER_PYTHON"
 
 /* Ahead, while the executor is nobody's: a process that starts programs for it. The key is gone

@@ -7,6 +7,7 @@
  *   cache.c  tables that CACHE TABLE keeps in memory
  *   hot.c    columns that are kept because they are read often; mentions.c, units.c help
  *   reduce.c whether a task groups its rows before it sends them
+ *   stacks.c where a task is now
  *   owner.c  whose it is: her account, and what she may see
  *
  * A run belongs to the loop's thread, except between ei_slots_push and its return by ei_slots_take:
@@ -18,8 +19,9 @@
 #include "duck/engine.h"
 #include "duck/table_input.h"
 #include "os/os.h"
-#include "wire/messages.h"
+#include "wire/stacks.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -40,6 +42,7 @@ struct run {
     struct run *next_active; /* list of the loop's thread */
 
     atomic_bool stop;             /* nobody wants the result */
+    _Atomic(pthread_t) thread;    /* that has taken it; 0 = none has */
     uv_mutex_t lock;              /* of: */
     duckdb_connection connection; /* NULL when there is none to interrupt */
 
@@ -143,6 +146,9 @@ void ei_owner_prepare(void);
 /* `own`: more directories that become hers; *a: whom it runs as now. */
 int ei_owner_take(const Eider__V1__ExecutorOwner *m, bool has_view, char *const *own, size_t n,
                   struct ei_account *a, struct ei_error *e);
+
+/* stacks.c; from the loop's thread, of a task that has not ended */
+void ei_run_stack(struct run *r, struct ei_stacks *into);
 
 /* files.c */
 int ei_task_write_files(struct run *r, duckdb_connection c, struct ei_error *e);

@@ -378,6 +378,16 @@ static void take_owner(struct executor *x, const Eider__V1__ExecutorOwner *m, ui
     ei_conn_reply(x->conn, request, &reply.base);
 }
 
+static void read_stacks(struct executor *x, uint64_t job, uint64_t request) {
+    struct ei_stacks stacks = {0};
+    for (struct run *r = x->active; r; r = r->next_active)
+        if (r->kind == RUN_TASK && r->m->id->job == job)
+            ei_run_stack(r, &stacks);
+    Eider__V1__ReadStacksReply reply = ei_stacks_reply(&stacks);
+    ei_conn_reply(x->conn, request, &reply.base);
+    ei_stacks_release(&stacks);
+}
+
 static void on_open(struct ei_conn *c, void *data) {
     /* the worker speaks first */
 }
@@ -397,6 +407,8 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
         ei_cache_keep(x->engine.cache, keep->tables, keep->n_tables);
         if (!x->opening && !x->database_bad && ei_cache_bytes(x->engine.cache) > 0)
             push(x, ei_run_create(RUN_SWEEP));
+    } else if (m->type == EI_MSG_READ_STACKS) {
+        read_stacks(x, ((const Eider__V1__ReadStacks *)m->body)->job, m->request);
     } else if (m->type == EI_MSG_STOP_TASK && x->slots) {
         const Eider__V1__StopTask *stop = (const Eider__V1__StopTask *)m->body;
         if (stop->id)

@@ -1,6 +1,7 @@
 executor_lib = static_library('ei_executor',
   'main.c',
   'slots.c',
+  'stacks.c',
   'task.c',
   'files.c',
   'cache.c',

@@ -96,6 +96,7 @@ static void slot_main(void *arg) {
             ei_view_stay();
             stays = true;
         }
+        atomic_store(&r->thread, pthread_self());
         execute(s, r);
         uv_mutex_lock(&s->lock);
         append(&s->finished, r);

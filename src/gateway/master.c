@@ -122,6 +122,8 @@ static void on_open(struct ei_conn *c, void *data) {
     r.address = address;
     r.host_id = (char *)ei_host_id();
     r.pid = (uint32_t)getpid();
+    r.version = (char *)(uintptr_t)EIDER_VERSION;
+    r.started_ms = ei_started_ms();
     r.incarnation = g->incarnation;
     r.http_port = (uint32_t)ei_server_port(g->server);
     r.commits = true;

@@ -240,6 +240,8 @@ static int keep(struct ei_joined *j, struct json_object *o, struct ei_error *e) 
         rc = store(j->pki_dir, "ca.key", ca_key, e);
     if (rc == 0 && ca != NULL) /* the token may know an earlier one */
         rc = store(j->pki_dir, "ca.crt", ca, e);
+    if (rc == 0 && member(o, "python_key") != NULL)
+        rc = store(j->pki_dir, EI_PYTHON_KEY_FILE, member(o, "python_key"), e);
     if (rc == 0 && tokens != NULL) {
         Eider__V1__TokenList list = EIDER__V1__TOKEN_LIST__INIT;
         const char *stamp_ms = member(o, "tokens_ms");
@@ -338,6 +340,7 @@ int ei_join(struct ei_joined *out, const struct ei_join_source *from, enum ei_ro
     out->tokens = ei_path_join(out->data_dir, "tokens");
     if (recall(out)) {
         hide_argument(from->argument);
+        ei_python_key_load(out->pki_dir);
         return 0;
     }
     struct ei_join_token t;
@@ -351,5 +354,6 @@ int ei_join(struct ei_joined *out, const struct ei_join_source *from, enum ei_ro
     if (rc == 0)
         rc = try_masters(out, &t, role, e);
     ei_join_token_release(&t);
+    ei_python_key_load(out->pki_dir);
     return rc == 0 ? 0 : ei_wrap(e, "cannot join the cluster");
 }

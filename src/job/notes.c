@@ -140,7 +140,7 @@ void ei_output_drop(struct ei_job_stage *stage, struct ei_task *t) {
 }
 
 void ei_output_record(struct ei_job *job, uint64_t node, const char *worker,
-                      const Eider__V1__TaskEvent *ev) {
+                      const Eider__V1__TaskEvent *ev, int64_t now_us) {
     static const Eider__V1__TaskStats no_stats = EIDER__V1__TASK_STATS__INIT;
     const Eider__V1__TaskStats *stats = ev->stats != NULL ? ev->stats : &no_stats;
     EI_ASSERT(ev->id->stage < job->stage_count && ev->id->attempt != 0);
@@ -159,6 +159,7 @@ void ei_output_record(struct ei_job *job, uint64_t node, const char *worker,
         .bytes_in = stats->bytes_in,
         .bytes_out = stats->bytes_out,
         .wall_us = stats->wall_us,
+        .ended_us = now_us,
         .attempt = ev->id->attempt,
         .outcome = stage->program ? EI_OUTCOME_OK : EI_OUTCOME_NONE,
         .malformed = (uint32_t)EI_MIN(stats->malformed_lines, (uint64_t)UINT32_MAX),

@@ -16,7 +16,7 @@ char **ei_job_warnings(const struct ei_job *job, struct ei_arena *memory, size_t
 
 /* The output of the event's attempt counts from now on; or not any more. */
 void ei_output_record(struct ei_job *job, uint64_t node, const char *worker,
-                      const Eider__V1__TaskEvent *ev);
+                      const Eider__V1__TaskEvent *ev, int64_t now_us);
 void ei_output_drop(struct ei_job_stage *stage, struct ei_task *t);
 /* The job was trimmed, and what it lacks is about to be made again. */
 void ei_task_untrim(struct ei_job *job);

@@ -11,6 +11,7 @@ struct ei_task {
     char *path;                /* of the output, NULL where there is none */
     uint64_t *partition_bytes; /* if its stage keeps them */
     uint64_t file_bytes, rows_in, rows_out, bytes_in, bytes_out, wall_us;
+    int64_t ended_us; /* when the master heard of it */
     uint32_t attempt; /* whose output counts, 0 = none */
     uint32_t malformed;
     uint32_t worker; /* 1 + index into ei_job.workers, 0 = none yet */

@@ -183,6 +183,8 @@ static void ask(struct ei_follower *f) {
     r.address = address;
     r.host_id = (char *)(uintptr_t)ei_host_id();
     r.pid = (uint32_t)getpid();
+    r.version = (char *)(uintptr_t)EIDER_VERSION;
+    r.started_ms = ei_started_ms();
     r.incarnation = ei_consensus_id(ei_journal_consensus(m->journal));
     r.http_port = (uint32_t)ei_server_port(m->ui_server);
     r.join = now == NEW || now == WITHOUT_VOTE;

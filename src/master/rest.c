@@ -82,6 +82,7 @@ static void status_master(const struct ei_master *m, struct ei_json *j) {
     ei_json_close(j, '}');
     ei_json_uint(j, "rss_bytes", ei_rss_bytes(0));
     ei_json_uint(j, "cpu_us", ei_process_cpu_us(0));
+    ei_json_text(j, "version", EIDER_VERSION);
     ei_json_int(j, "started_ms", m->started_ms);
     ei_json_close(j, '}');
 }
@@ -132,6 +133,9 @@ static void status_peer(const struct ei_master *m, const struct ei_peer *p, cons
     ei_json_text(j, "address", p->address);
     ei_json_uint(j, "rss_bytes", p->rss_bytes);
     ei_json_uint(j, "cpu_us", p->cpu_us);
+    ei_json_text(j, "version", p->version);
+    if (p->started_ms != 0 && p->state != EI_PEER_LOST)
+        ei_json_int(j, "started_ms", p->started_ms);
     if (p->state == EI_PEER_LOST)
         ei_json_int(j, "lost_ms", p->lost_ms);
     if (p->role == EI_ROLE_WORKER) {

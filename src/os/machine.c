@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 static char host_id[128];
@@ -176,4 +177,11 @@ uint64_t ei_memory_available_bytes(void) {
     ei_buf_release(&text);
     uint64_t room = cgroup_memory(true);
     return EI_MIN(bytes, room);
+}
+
+int64_t ei_started_ms(void) {
+    struct timespec boot;
+    (void)clock_gettime(CLOCK_BOOTTIME, &boot);
+    int64_t begin_ms = (int64_t)ei_process_start_ticks(getpid()) * 1000 / sysconf(_SC_CLK_TCK);
+    return ei_unix_ms() - ((int64_t)boot.tv_sec * 1000 + boot.tv_nsec / 1000000 - begin_ms);
 }

@@ -38,3 +38,12 @@ bool ei_directory_has_mark(const char *directory, const char *text) {
     free(path);
     return same;
 }
+
+void ei_python_key_load(const char *pki_dir) {
+    char *path = ei_path_join(pki_dir, EI_PYTHON_KEY_FILE);
+    struct ei_buf key = {0};
+    if (ei_read_file(path, 4096, &key, NULL) == 0 && key.len > 0)
+        (void)setenv(EI_PYTHON_KEY, key.data, 0);
+    ei_buf_release(&key);
+    free(path);
+}

@@ -13,6 +13,7 @@
 /* ---- clock ---- */
 int64_t ei_now_us(void);      /* monotonic; for intervals and timers */
 int64_t ei_unix_ms(void);     /* wall clock; to show to people only */
+int64_t ei_started_ms(void);  /* ... when this process began */
 uint64_t ei_random_u64(void); /* from the kernel */
 #define EI_TIME_TEXT 32
 void ei_time_text(int64_t unix_s, char out[EI_TIME_TEXT]); /* "2026-12-24 18:00:00 UTC" */
@@ -71,6 +72,11 @@ int ei_copy_hashed(int from, int to, char *sha256_hex, struct ei_error *e);
 /* HMAC-SHA-256 of the text, in hexadecimal digits: only who has the key can make it. */
 #define EI_MARK_MAX 65
 void ei_mark(const char *key, const char *text, char out[EI_MARK_MAX]);
+/* By which gateways let workers run functions in Python: a variable that all of them inherit. In a
+ * cluster of several machines it lies beside the certificates, and who joins gets it. */
+#define EI_PYTHON_KEY "EIDER_PYTHON_KEY"
+#define EI_PYTHON_KEY_FILE "python.key"
+void ei_python_key_load(const char *pki_dir); /* unless the variable is set */
 /* Passes open files over a stream socket, with one byte that says what they are; and takes them. */
 #define EI_PASS_FDS_MAX 64
 int ei_pass_fds(int socket, char what, const int *fds, size_t count, struct ei_error *e);

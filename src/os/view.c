@@ -206,7 +206,8 @@ char *ei_clusters_dir(void) {
 }
 
 bool ei_clusters_own(const char *name) {
-    static const char *const OURS[] = {".", "master", "gateway", "worker", "pki", "log", "tables"};
+    static const char *const OURS[] = {".",   "master", "gateway", "worker",
+                                       "pki", "log",    "tables",  "machines"};
     bool ours = false;
     for (size_t i = 0; i < EI_ARRAY_LEN(OURS); i++)
         ours = ours || strncmp(name, OURS[i], strlen(OURS[i])) == 0;

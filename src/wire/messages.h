@@ -78,6 +78,10 @@ enum ei_role {
     X(WRITE_INPUT_REPLY, 85, Eider__V1__WriteInputReply, eider__v1__write_input_reply,             \
       EI_ROLE_WORKER)                                                                              \
     X(SIGNAL_TASK, 86, Eider__V1__SignalTask, eider__v1__signal_task, EI_ROLE_GATEWAY)             \
+    X(READ_STACKS, 87, Eider__V1__ReadStacks, eider__v1__read_stacks,                              \
+      EI_ROLE_MASTER | EI_ROLE_WORKER)                                                             \
+    X(READ_STACKS_REPLY, 88, Eider__V1__ReadStacksReply, eider__v1__read_stacks_reply,             \
+      EI_ROLE_WORKER | EI_ROLE_EXECUTOR)                                                           \
     X(NOTE_DEEDS, 100, Eider__V1__NoteDeeds, eider__v1__note_deeds,                                \
       EI_ROLE_GATEWAY | EI_ROLE_MASTER)                                                            \
     X(RUNNER_SETUP, 90, Eider__V1__RunnerSetup, eider__v1__runner_setup, EI_ROLE_WORKER)           \

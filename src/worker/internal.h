@@ -308,6 +308,7 @@ struct worker {
     uint64_t tasks_done, tasks_failed; /* ever */
     size_t serving;
     struct disk disk;
+    bool looks_at_programs; /* stacks.c */
     bool stopping;
     uv_signal_t sigterm, sigint, sigchld;
     uv_timer_t exit_timer, started_timer;
@@ -515,6 +516,9 @@ void ei_worker_runners_release(struct worker *w);
 void ei_worker_runner_ask_stop(struct worker *w, struct attempt *a);
 void ei_worker_runner_freed(struct worker *w, struct attempt *a); /* its program has ended */
 char *ei_worker_log_path(const struct worker *w, struct task_id id);
+
+/* stacks.c */
+void ei_worker_read_stacks(struct worker *w, struct ei_conn *c, const struct ei_message *m);
 
 /* parts.c */
 void ei_worker_remove_parts(struct worker *w, const struct job *j);

@@ -44,6 +44,7 @@ static const struct option OPTIONS[] = {
     {"accounts", required_argument, NULL, 'A'},         /* file of "user account" lines */
     {"tables-dir", required_argument, NULL, 'D'},       /* of its own tables, as a gateway's */
     {"host-id", required_argument, NULL, 'H'},          /* pretend to be another machine */
+    {"slurm", no_argument, NULL, 'S'}, /* name, cores and memory as Slurm gave them */
     {NULL, 0, NULL, 0},
 };
 
@@ -80,6 +81,19 @@ static int add_term(struct worker_options *o, int option, const char *value, str
     eider__v1__resource__init(r);
     r->name = text;
     r->milli = (uint32_t)(amount * 1000 + 0.5);
+    return 0;
+}
+
+/* Options behind it count more. */
+static int follow_slurm(struct worker_options *o, struct ei_error *e) {
+    uint64_t cores = ei_env_number("SLURM_CPUS_ON_NODE"), mb = ei_env_number("SLURM_MEM_PER_NODE");
+    if (getenv("SLURMD_NODENAME") == NULL || cores == 0)
+        return ei_fail(e, EI_USAGE, "--slurm is for a worker that srun or sbatch starts");
+    mb = mb != 0 ? mb : cores * ei_env_number("SLURM_MEM_PER_CPU");
+    o->name = getenv("SLURMD_NODENAME");
+    o->cores = (uint32_t)EI_MIN(cores, (uint64_t)CORES_MAX);
+    if (mb != 0) /* Slurm ends the job if it takes more, the worker's own memory included */
+        o->memory_bytes = EI_MAX((mb << 20) / 4 * 3, UINT64_C(64) << 20);
     return 0;
 }
 
@@ -175,7 +189,7 @@ static int parse_options(struct worker_options *o, int argc, char **argv, struct
     optind = 1;
     opterr = 0;
     while ((option = getopt_long(argc, argv, "", OPTIONS, NULL)) != -1) {
-        if (set_option(o, option, optarg, e) != 0)
+        if ((option == 'S' ? follow_slurm(o, e) : set_option(o, option, optarg, e)) != 0)
             return -1;
     }
     if (optind < argc)

@@ -232,6 +232,8 @@ static void send_register(struct worker *w) {
     m.address = w->address;
     m.host_id = (char *)(uintptr_t)w->o.host_id;
     m.pid = (uint32_t)getpid();
+    m.version = (char *)(uintptr_t)EIDER_VERSION;
+    m.started_ms = ei_started_ms();
     m.cores = w->o.cores;
     m.memory_bytes = w->o.memory_bytes;
     m.incarnation = w->incarnation;
@@ -277,6 +279,9 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
         break;
     case EI_MSG_READ_LOG:
         ei_worker_read_log(w, c, m);
+        break;
+    case EI_MSG_READ_STACKS:
+        ei_worker_read_stacks(w, c, m);
         break;
     case EI_MSG_FORGET_JOBS:
         ei_worker_forget_jobs(w, (const Eider__V1__ForgetJobs *)m->body);

@@ -16,6 +16,7 @@ worker_lib = static_library('ei_worker',
   'results.c',
   'runners.c',
   'serve.c',
+  'stacks.c',
   'task_dir.c',
   include_directories: inc,
   dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, uv_dep])

@@ -63,11 +63,13 @@ def test_numbers_and_dates_that_are_text_are_said():
     for odd in ('"1,250.75"', "$40", "(3.10)", "n/a", "#DIV/0!", "7 %", "3.10-", "\u22125"):
         said = warnings(["9.5", "10", odd])
         shown = '"' + odd.strip('"') + '"'
-        assert len(said) == 1 and f'FILE: the column "v" is sorted and compared as text, not as numbers, because line 4 has {shown}' in said[0], said
+        wanted = f'FILE: the column "v" is sorted and compared as text, not as numbers, because line 4 has {shown}'
+        assert len(said) == 1 and wanted in said[0], said
     for dates in (["3 Feb 2024", "11 Mar 2024"], ["01/02/2024", "03/04/2024"]):
         said = warnings(dates)
         assert len(said) == 1 and f'not as dates, because line 2 has "{dates[0]}"' in said[0], said
-    for meant in (["9.5", "10"], ["007", "120", "450"], ["10.0.0.1", "192.168.100.200"], ["a", "b", "3"], ["1.2.3", "1.10.0"]):
+    for meant in (["9.5", "10"], ["007", "120", "450"], ["10.0.0.1", "192.168.100.200"], ["a", "b", "3"],
+                  ["1.2.3", "1.10.0"]):
         assert warnings(meant) == [], meant
     assert warnings(["1", "2", "n/a"], "SELECT max(k) FROM '{}'") == []
     assert warnings(["1", "2", "n/a"], "SELECT max(v) FROM read_csv('{}', types={{'v': 'VARCHAR'}})") == []

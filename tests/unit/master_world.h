@@ -462,7 +462,8 @@ static int rest(const char *method, const char *path, const char *token, struct 
     struct ei_error e = {0};
     (void)snprintf(address, sizeof address, "127.0.0.1:%d", master.rpc_port);
     (void)snprintf(ca, sizeof ca, "%s/ca.crt", master.pki);
-    struct ei_http_target target = {address, ca, token, 5000};
+    struct ei_http_target target = {
+        .address = address, .ca_path = ca, .token = token, .timeout_ms = 5000};
     struct ei_http_client *client = NULL;
     ei_buf_clear(body);
     if (ei_http_client_open(&client, &target, &e) != 0)

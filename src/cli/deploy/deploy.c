@@ -2,7 +2,7 @@
  * told what it shall have (remote.sh), answers what it lacks, gets that, and is asked again; so a
  * second time changes nothing. Masters come one after the other, because most of them must be up
  * when a new program makes them start again. */
-#include "cli/deploy/hosts.h"
+#include "cli/deploy/deploy.h"
 #include "cli/deploy/remote.h"
 #include "cli/order.h"
 
@@ -24,28 +24,9 @@
 #define ROUNDS 4 /* of asking one machine: files, a token, the start, and one to spare */
 #define SEEN_US 20000000
 
-extern const char ei_deploy_script[]; /* remote.sh */
-
-enum { PROGRAM, LIBRARY, FILES };
-struct deploy {
-    struct ei_cluster_address *cluster; /* NULL: the machines are told to stop */
-    struct ei_deploy_hosts hosts;
-    struct result {
-        struct ei_buf did; /* "worker started" */
-        struct ei_error e; /* code EI_OK: all is well */
-    } * results;
-    const char *config, *dir;
-    char *files[FILES], digests[FILES][EI_SHA256_HEX], platform[140];
-    unsigned roles;        /* that are the matter now */
-    bool master_failed;    /* then no other one is started again */
-    size_t next;           /* machine, for threads */
-    pthread_mutex_t guard; /* of the token */
-    char *token;           /* for these roles; NULL until somebody needs it */
-};
-
 /* ---- one machine ---- */
 
-static int get_token(struct deploy *d, const char **out, struct ei_error *e) {
+static int get_token(struct ei_deploy *d, const char **out, struct ei_error *e) {
     struct json_object *o = NULL;
     bool master = d->roles == 1u << EI_DEPLOY_MASTER;
     int rc = 0;
@@ -65,15 +46,17 @@ static int get_token(struct deploy *d, const char **out, struct ei_error *e) {
 }
 
 /* What stands before remote.sh. */
-static void put_wishes(const struct deploy *d, const struct ei_deploy_host *h, const char *token,
+static void put_wishes(const struct ei_deploy *d, const struct ei_deploy_host *h, const char *token,
                        struct ei_buf *script) {
     struct ei_buf roles = {0};
-    ei_remote_let(script, "action", d->cluster != NULL ? "start" : "stop");
+    ei_remote_let(script, "action", d->stop ? "stop" : "start");
+    ei_remote_let(script, "units", d->no_units ? "no" : "yes");
+    ei_remote_let(script, "installed", d->installed != NULL ? d->installed : "");
     ei_remote_let(script, "dir", d->dir);
     ei_remote_let(script, "name", h->name);
     ei_remote_let(script, "platform", d->platform);
-    ei_remote_let(script, "program", d->digests[PROGRAM]);
-    ei_remote_let(script, "library", d->digests[LIBRARY]);
+    ei_remote_let(script, "program", d->digests[EI_DEPLOY_PROGRAM]);
+    ei_remote_let(script, "library", d->digests[EI_DEPLOY_LIBRARY]);
     ei_remote_let(script, "token", token != NULL ? token : "");
     ei_remote_let(script, "keep_masters", d->master_failed ? "yes" : "no");
     for (int role = 0; role < EI_DEPLOY_ROLES; role++) {
@@ -87,10 +70,10 @@ static void put_wishes(const struct deploy *d, const struct ei_deploy_host *h, c
     ei_buf_release(&roles);
 }
 
-static int send_file(const struct deploy *d, const struct ei_remote *r, const char *path,
+static int send_file(const struct ei_deploy *d, const struct ei_remote *r, const char *path,
                      struct ei_error *e) {
     const char *slash = strrchr(path, '/');
-    for (int i = 0; i < FILES; i++)
+    for (int i = 0; i < EI_DEPLOY_FILES; i++)
         if (slash != NULL && strcmp(slash + 1, d->digests[i]) == 0)
             return ei_remote_send(r, d->files[i], path, e) == 0
                        ? 0
@@ -108,8 +91,8 @@ static bool is_deed(const char *line) {
 }
 
 /* *more: it got something and is to be asked again. What a login prints besides is skipped. */
-static int hear(struct deploy *d, const struct ei_remote *r, char *answer, struct result *to,
-                const char **token, bool *more) {
+static int hear(struct ei_deploy *d, const struct ei_remote *r, char *answer,
+                struct ei_deploy_result *to, const char **token, bool *more) {
     char *line;
     ei_buf_clear(&to->did);
     while ((line = strsep(&answer, "\n")) != NULL) {
@@ -129,9 +112,9 @@ static int hear(struct deploy *d, const struct ei_remote *r, char *answer, struc
     return 0;
 }
 
-static void serve(struct deploy *d, size_t i) {
+void ei_deploy_serve(struct ei_deploy *d, size_t i) {
     const struct ei_deploy_host *h = &d->hosts.items[i];
-    struct result *to = &d->results[i];
+    struct ei_deploy_result *to = &d->results[i];
     struct ei_remote r = {h->host, d->config};
     const char *token = NULL;
     char *before = ei_buf_steal(&to->did); /* by its master */
@@ -159,31 +142,31 @@ static void serve(struct deploy *d, size_t i) {
 /* ---- all of them ---- */
 
 static void *work(void *data) {
-    struct deploy *d = data;
+    struct ei_deploy *d = data;
     for (size_t i; (i = __atomic_fetch_add(&d->next, 1, __ATOMIC_RELAXED)) < d->hosts.count;)
         if ((d->hosts.items[i].roles & d->roles) != 0 && d->results[i].e.code == EI_OK)
-            serve(d, i);
+            ei_deploy_serve(d, i);
     return NULL;
 }
 
-static void begin(struct deploy *d, unsigned roles) {
+void ei_deploy_begin(struct ei_deploy *d, unsigned roles) {
     free(d->token);
     d->token = NULL;
     d->roles = roles;
     d->next = 0;
 }
 
-static void serve_all(struct deploy *d) {
+static void serve_all(struct ei_deploy *d) {
     pthread_t threads[AT_A_TIME];
     size_t started = 0;
     const unsigned masters = 1u << EI_DEPLOY_MASTER;
-    begin(d, masters);
-    for (size_t i = 0; d->cluster != NULL && i < d->hosts.count; i++)
+    ei_deploy_begin(d, masters);
+    for (size_t i = 0; !d->stop && i < d->hosts.count; i++)
         if ((d->hosts.items[i].roles & masters) != 0) {
-            serve(d, i);
+            ei_deploy_serve(d, i);
             d->master_failed |= d->results[i].e.code != EI_OK;
         }
-    begin(d, d->cluster != NULL ? ~masters : ~0u);
+    ei_deploy_begin(d, d->stop ? ~0u : ~masters);
     while (started + 1 < EI_MIN(d->hosts.count, (size_t)AT_A_TIME) &&
            pthread_create(&threads[started], NULL, work, d) == 0)
         started++;
@@ -204,7 +187,7 @@ static bool is_seen(struct json_object *nodes, const char *name) {
 }
 
 /* A worker that runs may still be out of the masters' sight. */
-static int await_workers(struct deploy *d, struct ei_error *e) {
+int ei_deploy_await_workers(struct ei_deploy *d, struct ei_error *e) {
     const struct timespec pause = {0, 200000000};
     int64_t until_us = ei_now_us() + SEEN_US;
     for (bool all = false; !all;) {
@@ -232,14 +215,14 @@ static int await_workers(struct deploy *d, struct ei_error *e) {
 
 /* ---- the command ---- */
 
-static int find_files(struct deploy *d, struct ei_error *e) {
+int ei_deploy_find_files(struct ei_deploy *d, struct ei_error *e) {
     struct utsname self;
     if (uname(&self) != 0 || ei_duck_load(e) != 0)
         return -1;
     (void)snprintf(d->platform, sizeof d->platform, "%s %s", self.sysname, self.machine);
-    d->files[PROGRAM] = ei_strdup("/proc/self/exe");
-    d->files[LIBRARY] = ei_duck_library();
-    for (int i = 0; i < FILES; i++) {
+    d->files[EI_DEPLOY_PROGRAM] = ei_strdup("/proc/self/exe");
+    d->files[EI_DEPLOY_LIBRARY] = ei_duck_library();
+    for (int i = 0; i < EI_DEPLOY_FILES; i++) {
         int fd = open(d->files[i], O_RDONLY | O_CLOEXEC);
         int rc = ei_copy_hashed(fd, -1, d->digests[i], e);
         if (fd >= 0)
@@ -250,13 +233,13 @@ static int find_files(struct deploy *d, struct ei_error *e) {
     return 0;
 }
 
-static int show(const struct deploy *d, enum ei_output form, bool quiet) {
+static int show(const struct ei_deploy *d, enum ei_output form, bool quiet) {
     static const char *const names[] = {"machine", "state", "what"};
     struct ei_table t;
     size_t failed = 0;
     ei_cli_put_header(&t, names, "lll");
     for (size_t i = 0; i < d->hosts.count; i++) {
-        const struct result *r = &d->results[i];
+        const struct ei_deploy_result *r = &d->results[i];
         bool well = r->e.code == EI_OK;
         failed += !well;
         ei_table_puts(&t, d->hosts.items[i].name);
@@ -287,22 +270,24 @@ static int read_hosts(const char *path, struct ei_deploy_hosts *out, struct ei_e
     return rc;
 }
 
-static void release(struct deploy *d) {
+void ei_deploy_release(struct ei_deploy *d) {
     for (size_t i = 0; d->results != NULL && i < d->hosts.count; i++)
         ei_buf_release(&d->results[i].did);
-    for (int i = 0; i < FILES; i++)
+    for (int i = 0; i < EI_DEPLOY_FILES; i++)
         free(d->files[i]);
     free(d->results);
     free(d->token);
+    free(d->installed);
     ei_deploy_hosts_release(&d->hosts);
 }
 
 int ei_cmd_cluster_deploy(struct ei_cli *c) {
     const char *dir = ei_cli_get(c, "dir");
     bool stop = ei_cli_get(c, "stop") != NULL;
-    struct deploy d = {.config = ei_cli_get(c, "ssh-config"),
-                       .dir = dir != NULL ? dir : "",
-                       .guard = PTHREAD_MUTEX_INITIALIZER};
+    struct ei_deploy d = {.config = ei_cli_get(c, "ssh-config"),
+                          .dir = dir != NULL ? dir : "",
+                          .stop = stop,
+                          .guard = PTHREAD_MUTEX_INITIALIZER};
     struct ei_cluster_address cluster = {0};
     struct ei_error e = {0};
     enum ei_output form;
@@ -315,17 +300,17 @@ int ei_cmd_cluster_deploy(struct ei_cli *c) {
         return 2;
     int code = 0, rc = read_hosts(c->argv[0], &d.hosts, &e);
     if (rc == 0 && !stop) {
-        rc = ei_cli_cluster(c, &cluster, &e) != 0 ? -1 : find_files(&d, &e);
+        rc = ei_cli_cluster(c, &cluster, &e) != 0 ? -1 : ei_deploy_find_files(&d, &e);
         d.cluster = &cluster;
     }
     if (rc == 0) {
         d.results = ei_calloc(d.hosts.count, sizeof *d.results);
         serve_all(&d);
-        rc = stop ? 0 : await_workers(&d, &e);
+        rc = stop ? 0 : ei_deploy_await_workers(&d, &e);
     }
     if (d.results != NULL)
         code = show(&d, form, c->quiet);
-    release(&d);
+    ei_deploy_release(&d);
     ei_cluster_address_release(&cluster);
     return rc == 0 ? code : ei_cli_fail(&e);
 }

@@ -18,10 +18,16 @@ static const struct {
     const char *name;
     unsigned roles; /* whose option it is */
 } SETTINGS[] = {
-    {"cores", OF_WORKER},    {"memory", OF_WORKER},
-    {"label", OF_WORKER},    {"resource", OF_WORKER},
-    {"accounts", OF_WORKER}, {"tables-dir", OF_WORKER | OF_GATEWAY},
-    {"listen", OF_WORKER},   {"name", 0},
+    {"cores", OF_WORKER},
+    {"memory", OF_WORKER},
+    {"label", OF_WORKER},
+    {"resource", OF_WORKER},
+    {"accounts", OF_WORKER},
+    {"tables-dir", OF_WORKER | OF_GATEWAY},
+    {"listen", OF_WORKER},
+    {"name", 0},
+    {"master-listen", 1 << EI_DEPLOY_MASTER},
+    {"gateway-listen", OF_GATEWAY},
 };
 
 void ei_deploy_hosts_release(struct ei_deploy_hosts *h) {
@@ -56,7 +62,7 @@ static int set(struct ei_deploy_host *h, const char *word, const char *value, st
     if (i == EI_ARRAY_LEN(SETTINGS))
         return ei_fail(e, EI_USAGE,
                        "there is no setting '%.*s': there are name, cores, memory, label, "
-                       "resource, listen, accounts and tables-dir",
+                       "resource, listen, master-listen, gateway-listen, accounts and tables-dir",
                        (int)n, word);
     value++;
     if (strcmp(SETTINGS[i].name, "name") == 0)
@@ -69,7 +75,7 @@ static int set(struct ei_deploy_host *h, const char *word, const char *value, st
         if ((SETTINGS[i].roles >> role & 1) == 0)
             continue;
         ei_buf_printf(&h->options[role], "%s--%s ", h->options[role].len > 0 ? " " : "",
-                      SETTINGS[i].name);
+                      strstr(SETTINGS[i].name, "listen") != NULL ? "listen" : SETTINGS[i].name);
         if (bytes > 0)
             ei_buf_printf(&h->options[role], "%" PRIu64, bytes);
         else

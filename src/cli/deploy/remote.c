@@ -80,9 +80,11 @@ static int run(const struct ei_remote *r, const char *command, int input, struct
     argv[n++] = "--";
     argv[n++] = r->host;
     argv[n++] = command;
+    const char *const here[] = {"sh", "-c", command, NULL};
     int stdio[3] = {input, memfd_create("answer", MFD_CLOEXEC), memfd_create("said", MFD_CLOEXEC)};
     struct ei_buf said = {0};
-    struct ei_spawn s = {.argv = argv, .pass_fd = -1, .search_path = true, .stdio = stdio};
+    struct ei_spawn s = {
+        .argv = r->host != NULL ? argv : here, .pass_fd = -1, .search_path = true, .stdio = stdio};
     int status = 0, rc = -1;
     pid_t pid = stdio[1] < 0 || stdio[2] < 0
                     ? ei_fail_errno(e, EI_IO, errno, "no memory for the answer")

@@ -5,8 +5,10 @@
 #include "base/buf.h"
 #include "base/error.h"
 
+extern const char ei_deploy_script[]; /* remote.sh */
+
 struct ei_remote {
-    const char *host;   /* as ssh takes it; no option */
+    const char *host;   /* as ssh takes it; no option. NULL: this machine, without ssh */
     const char *config; /* file of ssh's settings, or NULL */
 };
 /* Has its sh run a text; *out gets what that prints. -1 and what ssh or sh says last if the machine

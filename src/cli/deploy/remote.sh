@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # What `eider cluster deploy` has each machine do. Lines before it set: action, dir, name, platform, program and
-# library (digests of the files), token, roles, the options of each, such as $worker, and keep_masters.
+# library (digests of the files), token, roles, the options of each, such as $worker, keep_masters, units (yes: where
+# they can be), and installed: the program, if it is this machine's own and need not be copied.
 # Each line that it prints is an answer: "want PATH" (a file), "want token", "ROLE runs|started|...", "failed WHY".
 # shellcheck disable=SC2154 # see above
 set -fu
@@ -15,6 +16,7 @@ case $dir in
 esac
 mine=$dir/machines/$name # homes may be shared between machines
 home=$dir/$(echo "$program$library" | cut -c1-12,65-76)
+eider=${installed:-$home/bin/eider}
 here="$(uname -s) $(uname -m)"
 
 # Runs a process, again when it dies, and ends with it when it is told to. Descriptor 9 is a lock that both hold.
@@ -47,7 +49,7 @@ wait_free() { # state tenths of a second
 
 # Where systemd runs, and we may, it keeps the processes, also when the machine starts again.
 has_units=no
-if [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ]; then has_units=yes; fi
+if [ "$units" = yes ] && [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ]; then has_units=yes; fi
 
 runs() { # role state
     if [ $has_units = yes ]; then
@@ -67,10 +69,10 @@ stop() { # role state
     wait_free "$2" 200 || { kill -KILL "-$pid"; wait_free "$2" 50; }
 }
 
-unit() { # role state options
+unit() { # what data-directory arguments more-lines
     cat <<END
 [Unit]
-Description=Eider $1, started by eider cluster deploy
+Description=Eider $1
 Wants=network-online.target
 After=network-online.target
 
@@ -78,10 +80,9 @@ After=network-online.target
 Type=notify
 NotifyAccess=main
 WatchdogSec=30
-Environment="EIDER_DATA_DIR=$mine"
-ExecStart="$home/bin/eider" $1 --join-file "$2.token" --name $name $3
-StandardOutput=append:$2.log
-StandardError=append:$2.log
+Environment="EIDER_DATA_DIR=$2"
+ExecStart="$eider" $3
+$4
 Restart=on-failure
 RestartPreventExitStatus=86
 RestartSec=1
@@ -97,10 +98,15 @@ WantedBy=multi-user.target
 END
 }
 
-start_unit() { # role state options
-    unit "$@" | sed 's/%/%%/g' >"/etc/systemd/system/eider-deployed-$1.service"
+install_unit() { # name; its text is the input
+    sed 's/%/%%/g' >"/etc/systemd/system/$1.service"
     systemctl daemon-reload
-    systemctl -q enable "eider-deployed-$1" && systemctl restart "eider-deployed-$1"
+    systemctl -q enable "$1" && systemctl restart "$1"
+}
+
+start_unit() { # role state options
+    unit "$1" "$mine" "$1 --join-file \"$2.token\" --name $name $3" "StandardOutput=append:$2.log
+StandardError=append:$2.log" | install_unit "eider-deployed-$1"
 }
 
 start_keeper() { # role state options
@@ -108,7 +114,7 @@ start_keeper() { # role state options
     flock -n 9 || fail "somebody else is starting its $1"
     : >"$2.ready"
     # shellcheck disable=SC2086 # options are words
-    EIDER_DATA_DIR=$mine setsid sh -c "$keeper" keeper "$2" "$home/bin/eider" "$1" --join-file "$2.token" \
+    EIDER_DATA_DIR=$mine setsid sh -c "$keeper" keeper "$2" "$eider" "$1" --join-file "$2.token" \
         --name "$name" $3 </dev/null >>"$2.log" 2>&1 &
     exec 9>&-
     left=600
@@ -137,8 +143,10 @@ place() {
     for tool in flock setsid sha256sum; do
         command -v $tool >/dev/null || fail "it has no program $tool"
     done
-    mkdir -p "$dir/files" "$mine" || fail "$dir cannot be made: $(mkdir -p "$dir/files" "$mine" 2>&1)"
+    mkdir -p "$mine" || fail "$dir cannot be made: $(mkdir -p "$mine" 2>&1)"
     chmod 700 "$mine"
+    [ -z "$installed" ] || return 0
+    mkdir -p "$dir/files"
     wanted=no
     for file in $program $library; do
         if [ ! -e "$dir/files/$file" ]; then
@@ -150,10 +158,12 @@ place() {
     mkdir -p "$home/bin" "$home/lib/eider"
     ln -f "$dir/files/$program" "$home/bin/eider"
     ln -f "$dir/files/$library" "$home/lib/eider/libduckdb.so"
-    said=$("$home/bin/eider" version 2>&1) || fail "the program does not run there: $said"
+    said=$("$eider" --version 2>&1) || fail "the program does not run there: $said"
 }
 
 case $action in
+    serve) # the cluster that began here; its processes are no children of systemd
+        unit cluster "$dir" "up --quiet" "ExecStop=-\"$eider\" down --quiet" | install_unit "$name" ;;
     start)
         place
         for role in $roles; do

@@ -120,9 +120,8 @@ static void lists_lost(struct ei_master *m, const struct ei_job *job,
                                    .u.input_lost = {c->id, c->id.stage - 1, lost, 0}};
     Eider__V1__Output there;
     for (uint32_t t = 0; t < lists->task_count; t++)
-        if (lists->tasks[t].attempt != 0 &&
-            (c->known_lost ? !ei_task_to_output(m, lists, t, &there)
-                           : is_at(job, &lists->tasks[t], c->lost)))
+        if (lists->tasks[t].attempt != 0 && (c->known_lost ? !ei_task_to_output(m, lists, t, &there)
+                                                           : is_at(job, &lists->tasks[t], c->lost)))
             lost[event.u.input_lost.lost_count++] =
                 (struct ei_attempt){job->id, c->id.stage - 1, t, lists->tasks[t].attempt};
     ei_master_step(m, &event);

@@ -39,12 +39,12 @@ static void task_done(struct ei_master *m, struct ei_peer *p, struct ei_job *job
      * that lives and is done counts, and may be the end of its job. */
     bool lasting = job->stages[id->stage].lasting;
     if (lasting && job->stages[id->stage].tasks != NULL && ei_sched_lives(m->sched, id, p->node))
-        ei_output_record(job, p->node, p->name, ev);
+        ei_output_record(job, p->node, p->name, ev, event.now_us);
     ei_sched_step(m->sched, &event, &m->actions);
     if (!lasting && job->stages[id->stage].tasks != NULL &&
         ei_sched_output(m->sched, id->job, id->stage, id->task, &counts, &node) &&
         ei_attempt_same(&counts, id) && node == p->node)
-        ei_output_record(job, p->node, p->name, ev);
+        ei_output_record(job, p->node, p->name, ev, event.now_us);
     ei_master_act(m);
 }
 

@@ -178,6 +178,9 @@ static void take_fields(struct ei_peer *p, const Eider__V1__Register *r) {
     p->address = ei_strdup(text_or(r->address, ""));
     p->host_id = ei_strdup(text_or(r->host_id, ""));
     p->pid = r->pid;
+    (void)snprintf(p->version, sizeof p->version, "%s",
+                   r->version[0] != '\0' ? r->version : EI_FIRST_VERSION);
+    p->started_ms = r->started_ms;
     p->cores = r->cores;
     p->memory_bytes = r->memory_bytes;
     p->incarnation = r->incarnation;

@@ -9,6 +9,7 @@
 #define EI_PEER_TERMS_MAX 64      /* labels, and resources, of a worker */
 #define EI_PEER_DISK_MAX 16       /* kinds of files that one worker may report */
 #define EI_PEER_PROCESSES_MAX 256 /* executors that one worker may report */
+#define EI_FIRST_VERSION "0.1.0"  /* whose processes do not say theirs */
 #define EI_HEARTBEAT_MS 1000
 #define EI_HEARTBEAT_TIMEOUT_MS 5000
 #define EI_RECONNECT_GRACE_MS 1000 /* the connection broke: it may come back; */
@@ -43,6 +44,8 @@ struct ei_disk_use { /* files of one kind on a worker's disk */
 struct ei_peer {
     enum ei_role role;
     char *name, *address, *host_id;
+    char version[24];   /* of its program */
+    int64_t started_ms; /* 0: not known */
     uint32_t pid, cores, http_port;
     uint64_t memory_bytes, incarnation, epoch;
     enum ei_peer_state state;

@@ -234,6 +234,8 @@ static void put_authority(const struct ei_master *m, enum ei_role role, struct e
     if (ei_authority_read(m->pki_dir, &a, &e) != 0)
         return; /* it was there a moment ago, and signed */
     ei_json_text(j, "ca", a.text[EI_AUTHORITY_TRUSTED]);
+    if (getenv(EI_PYTHON_KEY) != NULL)
+        ei_json_text(j, "python_key", getenv(EI_PYTHON_KEY));
     if (role == EI_ROLE_MASTER) {
         ei_json_text(j, "ca_key", a.text[EI_AUTHORITY_KEY]);
         if (a.text[EI_AUTHORITY_LINKS] != NULL)

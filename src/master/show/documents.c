@@ -11,6 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define TIMELINE_MAX 200
+#define TIMELINE_LEAST_US 100000 /* of a job: documents of many short ones stay small */
+#define TIMELINE_LOOKED_MAX 100000
+
 /* What a stage that has not begun waits for. */
 static void stage_reason(const struct ei_master *m, const struct ei_job *job, uint32_t id,
                          const struct ei_sched_stage_counts *c, struct ei_json *j) {
@@ -151,6 +155,44 @@ static void write_stage(const struct ei_master *m, const struct ei_job *job, uin
     ei_json_close(j, '}');
 }
 
+static size_t bits_of(uint64_t n) {
+    return n == 0 ? 0 : 64 - (size_t)__builtin_clzll(n);
+}
+
+/* When and where each task ran. Of many the longest: those are the ones that somebody looks for. */
+static void write_timeline(const struct ei_master *m, const struct ei_job *job, struct ei_json *j) {
+    size_t by_bits[65] = {0}, shown = 0, bits = 65;
+    int64_t end_us = job->ended_us != 0 ? job->ended_us : ei_now_us();
+    if (end_us - job->submitted_us < TIMELINE_LEAST_US ||
+        ei_job_counts(m, job).tasks > TIMELINE_LOOKED_MAX)
+        return;
+    for (const struct ei_job_stage *s = job->stages; s < job->stages + job->stage_count; s++)
+        for (uint32_t i = 0; s->tasks != NULL && i < s->task_count; i++)
+            by_bits[bits_of(s->tasks[i].wall_us)] += s->tasks[i].ended_us != 0;
+    while (bits > 0 && shown + by_bits[bits - 1] <= TIMELINE_MAX)
+        shown += by_bits[--bits];
+    size_t spare = TIMELINE_MAX - shown; /* for those that are a little shorter */
+    ei_json_open(j, "timeline", '[');
+    for (uint32_t s = 0; s < job->stage_count; s++) {
+        for (uint32_t i = 0; job->stages[s].tasks != NULL && i < job->stages[s].task_count; i++) {
+            const struct ei_task *t = &job->stages[s].tasks[i];
+            size_t has = bits_of(t->wall_us);
+            if (t->ended_us == 0 || t->worker == 0 || has + (spare > 0) < bits)
+                continue;
+            spare -= has < bits;
+            ei_json_open(j, NULL, '{');
+            ei_json_uint(j, "stage", s);
+            ei_json_uint(j, "task", i);
+            ei_json_text(j, "worker", job->workers[t->worker - 1]);
+            ei_json_ms(j, "start_ms",
+                       (uint64_t)EI_MAX(t->ended_us - (int64_t)t->wall_us - job->submitted_us, 0));
+            ei_json_ms(j, "ms", t->wall_us);
+            ei_json_close(j, '}');
+        }
+    }
+    ei_json_close(j, ']');
+}
+
 static void write_warnings(const struct ei_job *job, struct ei_json *j) {
     struct ei_arena memory = {0};
     size_t count;
@@ -211,6 +253,7 @@ void ei_job_write(const struct ei_master *m, const struct ei_job *job, struct ei
     for (uint32_t i = 0; i < job->stage_count; i++)
         write_stage(m, job, i, j);
     ei_json_close(j, ']');
+    write_timeline(m, job, j);
     write_warnings(job, j);
     write_failures(job, j);
     ei_json_close(j, '}');

@@ -33,6 +33,7 @@ void ei_rest_job_tasks(struct ei_http_request *r, void *data);
 void ei_rest_job_cancel(struct ei_http_request *r, void *data);
 void ei_rest_job_retry(struct ei_http_request *r, void *data);
 void ei_rest_job_why(struct ei_http_request *r, void *data);
+void ei_rest_job_stacks(struct ei_http_request *r, void *data);
 void ei_rest_reasons(struct ei_http_request *r, void *data);
 void ei_rest_submit(struct ei_http_request *r, void *data);
 
