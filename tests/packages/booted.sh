@@ -15,9 +15,21 @@ restarted() { # pid that was
     return 1
 }
 
+printf 'queues:\n  etl: {weight: 3}\n' >>/etc/eider/eider.yaml
 systemctl start eider
 grep -q supervisor "/proc/$(main_process)/cmdline"
 answers
+as_eider eider queue list | grep -q etl
+as_eider eider config show | grep -q /etc/eider/eider.yaml:
+
+: logs are written on after logrotate
+logrotate -f /etc/logrotate.d/eider
+[ -s /var/lib/eider/log/master.log.1 ]
+for _ in $(seq 100); do
+    if [ -e /var/lib/eider/log/master.log ]; then break; fi
+    sleep 0.3
+done
+[ -e /var/lib/eider/log/master.log ]
 as_eider eider run -- cat /proc/self/cgroup | grep -q eider.service
 
 : a killed one is started again, and one that hangs
@@ -84,4 +96,30 @@ systemctl stop eider@worker eider
 [ "$(systemctl show -p Result --value eider@worker)" = success ]
 [ "$(systemctl show -p Result --value eider)" = success ]
 if journalctl -u eider --since "$stopped" | grep SIGKILL; then exit 1; fi
+: cluster init and join make services, which the next start of this machine finds
+unset EIDER_DATA_DIR
+export HOME=/root
+eider cluster init --address 127.0.0.1 --cores 1 --port 7710 >/tmp/init
+grep 'comes back with this machine' /tmp/init
+eider kv put /before restart
+eider node add --machine >/tmp/join
+# shellcheck disable=SC2046
+HOME=/srv $(cat /tmp/join) --name joined --cores 1 --gateway-listen 127.0.0.1:7721 | grep 'as services'
+cat >/booted.sh.new <<'END'
+#!/bin/bash
+exec >/booted.log 2>&1
+set -eux
+trap 'journalctl -b -u "eider*" --no-pager | tail -50; systemctl poweroff --force' EXIT
+export HOME=/srv
+for _ in $(seq 100); do
+    if [ "$(eider node list -o csv | grep -c alive)" = 2 ]; then break; fi
+    sleep 0.3
+done
+[ "$(eider node list -o csv | grep -c alive)" = 2 ]
+[ "$(eider kv get /before)" = restart ]
+[ "$(eider sql -o csv 'SELECT 44 AS a' | tail -1)" = 44 ]
+: all is back
+END
+chmod +x /booted.sh.new
+mv /booted.sh.new /booted.sh
 : all is right

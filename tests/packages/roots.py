@@ -58,6 +58,10 @@ def boot(root, script):
     os.makedirs(wants, exist_ok=True)
     os.symlink("../check.service", f"{wants}/check.service")
     subprocess.run(["umount", f"{root}/proc"], check=True)
+    return boot_again(root)
+
+
+def boot_again(root):
     subprocess.run(["systemd-nspawn", "-q", "-D", root, "--private-network", "--register=no", "--keep-unit", "--boot"],
                    timeout=300, check=False, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                    stderr=subprocess.DEVNULL)

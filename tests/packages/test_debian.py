@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from roots import PACKAGES, ROOT, bare, boot, call, install
+from roots import PACKAGES, ROOT, bare, boot, boot_again, call, install
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 from harness import main  # noqa: E402
@@ -36,12 +36,14 @@ def test_units():
     with bare("bookworm") as root:
         install(root, "eider", "eider-libduckdb")
         call(root, "apt-get", "-qq", "-y", "--no-install-recommends", "install", "systemd", "systemd-sysv", "man-db",
-             "openssh-client", "dropbear-bin")
+             "openssh-client", "dropbear-bin", "logrotate")
         assert call(root, "systemd-analyze", "verify", "eider.service", "eider@worker.service") == ""
         for unit in ("eider.service", "eider@.service"):
             call(root, "systemd-analyze", "security", "--offline=true", "--threshold=60", unit)
         log = boot(root, "booted.sh")
         assert "+ : all is right\n" in log, log[-6000:]
+        log = boot_again(root)
+        assert "+ : all is back\n" in log, log[-6000:]
 
 
 if __name__ == "__main__":
