@@ -10,7 +10,6 @@
 
 struct naming {
     struct json_object *tree;
-    uint32_t count;
     bool taken; /* somebody uses names like ours */
     bool failed;
 };
@@ -56,8 +55,9 @@ static bool rename_parameters(void *arg, struct json_object *node) {
     struct json_object *names = json_object_new_array();
     ei_tree_walk(ei_tree_get(node, "lhs"), note_parameter, names);
     for (size_t i = 0; i < ei_tree_len(names); i++) {
-        struct renaming r = {.from = json_object_get_string(ei_tree_at(names, i)),
-                             .to = ei_asprintf(PREFIX "%u", ++n->count)};
+        struct renaming r = {.from = json_object_get_string(ei_tree_at(names, i))};
+        r.to =
+            ei_asprintf(PREFIX "%s", r.from); /* equal lambdas stay equal: GROUP BY finds them so */
         ei_tree_walk(node, rename_ref, &r);
         if (r.has_parts)
             ei_tree_walk(n->tree, note_table, &r);
@@ -81,6 +81,6 @@ int ei_plan_name_parameters(struct ei_plan_ctx *ctx, struct json_object *tree) {
     ei_tree_walk(tree, check_name, &n);
     ei_tree_walk(tree, rename_parameters, &n);
     return n.failed ? ei_plan_whole(
-                          ctx, "a lambda's parameter that is named like a table or " PREFIX "1")
+                          ctx, "a lambda's parameter that is named like a table or " PREFIX "x")
                     : EI_PLAN_OK;
 }

@@ -654,6 +654,8 @@ class Maker:
             query.qualify = query.qualify + [term]
         if query.orders and len(query.orders) == len(query.items) and self.chance(0.8):
             first = self.any((use(), use(), f"alias.{use()}", f"{use()} IS NULL", f"a.{use()}"))
+            if query.distinct and first not in query.names:  # a column of one of the equal rows, and any of them
+                return
             query.orders = [first + self.any(("", " DESC"))] + query.orders
             query.more_orders = 1
 

@@ -88,3 +88,5 @@ SELECT count(*) AS n, count(b.id) AS m FROM (FROM ev WHERE g > 1) a FULL JOIN (F
 SELECT struct_pack(x) AS p FROM (SELECT id AS x FROM ev WHERE id < 5) a JOIN (FROM other) b ON x = b.id;
 SELECT count(*) AS n FROM (SELECT id, g FROM ev WHERE g > 0) a JOIN (SELECT id FROM other) b ON a.id = b.id AND ln(a.g) > 1;
 SELECT count(*) AS n FROM ev a WHERE a.k < CAST((SELECT sum(b.g) / count(*) FROM other b WHERE b.id = a.id) AS INTEGER);
+SELECT l, list_transform(l, lambda x: x + 1) AS t FROM types GROUP BY ROLLUP (l, list_transform(l, lambda x: x + 1));
+SELECT list_transform(l, lambda x: list_transform([1, 2], lambda x: x + 1)[1] + x) AS t, count(*) AS n FROM types GROUP BY l;
