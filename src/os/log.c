@@ -20,7 +20,11 @@ static struct {
 
 static const char *const LEVELS[] = {"debug", "info", "warn", "error"};
 
+static bool find_file(struct stat *st);
+
 void ei_log_setup(const char *component, enum ei_log_level least, bool json) {
+    struct stat st;
+    (void)find_file(&st); /* before somebody renames it */
     (void)snprintf(settings.component, sizeof settings.component, "%s", component);
     settings.least = least;
     settings.json = json;
