@@ -7,7 +7,7 @@ build=${1:-$here/build}
 mkdir -p "$build"
 [ -x "$build/python/bin/pip" ] || python3 -m venv "$build/python"
 for package in mrjob==0.7.4 kazoo==2.8.0 pytest==9.2.0 pytest-timeout==2.4.0 mock==5.2.0 objgraph==3.7.0 \
-    pure-sasl==0.6.2 pyspark-client==4.3.0; do
+    pure-sasl==0.6.2 pyspark-client==4.3.0 hdfs==2.7.3 fsspec==2025.9.0; do
     "$build/python/bin/pip" -q install "$package" || echo "clients: $package cannot be installed" >&2
 done
 # Apache Spark itself, as the oracle: its package and the client's cannot be in one environment.
@@ -19,8 +19,9 @@ as_root=""
 [ -e /usr/share/zookeeper/bin/zkCli.sh ] ||
     RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive $as_root apt-get install -y --no-install-recommends zookeeper \
         >/dev/null 2>&1 || echo "clients: Debian's zookeeper cannot be installed" >&2
-# Prometheus and promtool, unpacked here: nothing of the package is started.
-if [ ! -x "$build/prometheus/usr/bin/promtool" ]; then
-    (cd "$build" && apt-get -q download prometheus >/dev/null 2>&1 && dpkg -x prometheus_*.deb prometheus &&
-        rm -f prometheus_*.deb) || echo "clients: Debian's prometheus cannot be had" >&2
-fi
+# Prometheus, promtool and Alertmanager, unpacked here: nothing of the packages is started.
+for package in prometheus prometheus-alertmanager; do
+    [ -x "$build/prometheus/usr/bin/$package" ] ||
+        (cd "$build" && apt-get -q download "$package" >/dev/null 2>&1 && dpkg -x "$package"_*.deb prometheus &&
+            rm -f "$package"_*.deb) || echo "clients: Debian's $package cannot be had" >&2
+done

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import urllib.error
@@ -42,7 +43,7 @@ def test_metrics_are_well_made():
 
 
 @contextlib.contextmanager
-def prometheus():
+def prometheus(more=""):
     """The example as it is, with this cluster's address; a function that asks it."""
     home, port = temporary(), free_port()
     for name in ("rules.yml", "prometheus.yml"):
@@ -54,7 +55,7 @@ def prometheus():
     with open(config, encoding="utf-8") as f:
         text = f.read().replace("127.0.0.1:7700", CLUSTER.client["master"]).replace("15s", "1s").replace("30s", "5s")
     with open(config, "w", encoding="utf-8") as f:
-        f.write(text)
+        f.write(text + more)
     promtool("check", "config", config)
     with open(os.path.join(home, "log"), "wb") as log:
         process = subprocess.Popen([os.path.join(PROGRAMS, "prometheus"), "--config.file", config,
@@ -88,8 +89,31 @@ def test_it_watches_the_cluster():
         names = {r["metric"]["name"] for r in ask("query", query="eider_ready == 1")["result"]}
         assert {"worker-1", "worker-2"} <= names, names
         wait_until(lambda: ask("query", query="eider:cores_busy:ratio")["result"], 30, "a rule records")
-        alerts = {a["labels"]["alertname"] for a in ask("alerts")["alerts"]}
-        assert not alerts & {"EiderNoLeader", "EiderProcessDown", "EiderNodeLost"}, alerts
+        wait_until(lambda: not {a["labels"]["alertname"] for a in ask("alerts")["alerts"]} &
+                   {"EiderNoLeader", "EiderProcessDown", "EiderNodeLost"}, 10, "what was pending before the first scrape ends")
+
+
+def test_alertmanager_hears_of_a_frozen_worker():
+    home, address = temporary(), f"127.0.0.1:{free_port()}"
+    with open(os.path.join(home, "am.yml"), "w", encoding="utf-8") as f:
+        f.write("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
+    manager = subprocess.Popen([os.path.join(PROGRAMS, "prometheus-alertmanager"), "--config.file=am.yml",
+                                "--storage.path=.", f"--web.listen-address={address}", "--cluster.listen-address="],
+                               cwd=home, stderr=subprocess.DEVNULL)
+
+    def heard():
+        with contextlib.suppress(urllib.error.URLError, ConnectionError), \
+                urllib.request.urlopen(f"http://{address}/api/v2/alerts", timeout=10) as answer:
+            return [a for a in json.load(answer) if a["labels"]["alertname"] == "EiderNodeLost"]
+    pid = CLUSTER.pids("worker")[0]
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        with prometheus(f"alerting: {{alertmanagers: [{{static_configs: [{{targets: ['{address}']}}]}}]}}\n"):
+            assert wait_until(heard, 120, "Alertmanager has the alert")[0]["annotations"]["remedy"]
+    finally:
+        os.kill(pid, signal.SIGCONT)
+        manager.terminate()
+        manager.wait()
 
 
 if __name__ == "__main__":

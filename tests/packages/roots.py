@@ -69,10 +69,11 @@ def boot_again(root):
         return f.read()
 
 
-def install(root, *names):
+def install(root, *names, folder=PACKAGES):
     """Eider's packages of these names, which `make deb` makes."""
-    os.makedirs(f"{root}/debs", exist_ok=True)
-    for path in glob.glob(os.path.join(PACKAGES, "*.deb")):
+    shutil.rmtree(f"{root}/debs", ignore_errors=True)
+    os.makedirs(f"{root}/debs")
+    for path in glob.glob(os.path.join(folder, "*.deb")):
         shutil.copy(path, f"{root}/debs")
     call(root, "apt-get", "-qq", "update")
     found = [path[len(root):] for name in names for path in glob.glob(f"{root}/debs/{name}_*.deb")]
