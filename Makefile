@@ -55,6 +55,7 @@ soak: all soak-sim
 	ninja -C build-asan tests/unit/test_consensus_seeds && EIDER_SEEDS=1-200 build-asan/tests/unit/test_consensus_seeds
 	for n in $$(seq 50); do python3 tests/e2e/test_kv_history.py test_histories_have_an_order || exit 1; done
 	python3 tests/e2e/program_rounds.py 200
+	EIDER_STORE_ROUNDS=300 python3 tests/e2e/test_store.py test_nothing_acknowledged_is_lost
 	for n in 1 3 7; do python3 tests/oracle/run.py --workers $$n --cores 1 || exit 1; done
 	python3 tests/oracle/run.py --scale 20
 	python3 tests/oracle/run.py --workers 3 --cores 1 --kills 1

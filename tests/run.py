@@ -263,7 +263,7 @@ def e2e_release(options):
 
 
 def e2e_asan(options):
-    subset = ("test_sql_basic", "test_faults", "test_strangers", "test_kv", "test_zookeeper")
+    subset = ("test_sql_basic", "test_faults", "test_strangers", "test_kv", "test_zookeeper", "test_store")
     tests = [os.path.join(ROOT, "tests", "e2e", f"{name}.py") for name in subset]
     yield from beside_others(options, tests, "e2e asan", dict(SANITIZERS, EIDER_SANITIZED="1",
                                                               EIDER_BUILD=os.path.join(ROOT, "build-asan")))

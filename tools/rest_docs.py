@@ -9,6 +9,7 @@ import rooms
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 MASTER = ["src/master/rest.c"] + [f"src/master/{name}" for name in rooms.files(str(ROOT / "src" / "master")) if "/" in name]
 TABLES = [("Master", MASTER), ("Keys, on the master", ["src/keys/rest.c"]), ("Gateway", ["src/gateway/main.c"]),
+          ("Worker", ["src/worker/blocks_serve.c"]),
           ("Each process with a port, workers too", ["src/http/health.c"])]
 ROUTE = re.compile(
     r'\{\s*"(GET|POST|PUT|DELETE)",\s*"([^"]+)",\s*EI_ACCESS_(\w+),\s*([^,]+),\s*\w+,\s*((?:"(?:[^"\\]|\\.)*"\s*)+)(?:,\s*true\s*)?'

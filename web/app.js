@@ -10,6 +10,7 @@ import { nodePage, nodesPage } from "./nodes.js";
 import { patch } from "./patch.js";
 import { queuesPage } from "./queues.js";
 import { sqlPage } from "./sql.js";
+import { storePage } from "./store.js";
 import { LANGUAGES, language, setLanguage, t } from "./words.js";
 
 const POLL_MS = 1000;
@@ -29,6 +30,7 @@ const ROUTES = [
   [/^#\/nodes$/, nodesPage, "#/nodes", t`Nodes`],
   [/^#\/nodes\/(.+)$/, nodePage],
   [/^#\/alerts$/, alertsPage, "#/alerts", t`Alerts`],
+  [/^#\/store(\/.*)?$/, storePage, "#/store", t`Store`],
   [/^#\/tables$/, tablesPage, "#/tables", t`Tables`],
   [/^#\/keys(\/.+)?$/, keysPage, "#/keys", t`Keys`],
 ];

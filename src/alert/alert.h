@@ -51,7 +51,9 @@ enum ei_alert_unit {
     X(QUEUE_STARVED, "queue_starved", FLAG, "queue", "has waiting jobs, and none that runs",       \
       "`eider job list --state waiting` and `eider why ID` say what for")                          \
     X(CERTIFICATE_LEFT, "certificate_left", SECONDS, "certificate", "ends soon",                   \
-      "the leading master's log says why it was not renewed")
+      "the leading master's log says why it was not renewed")                                      \
+    X(BLOCKS_AT_RISK, "blocks_at_risk", COUNT, "", "has blocks with one copy left, or none",       \
+      "`eider store report` says which workers are missing")
 enum ei_alert_measure {
 #define X(id, name, unit, thing, sentence, remedy) EI_ALERT_##id,
     EI_ALERT_MEASURES(X)

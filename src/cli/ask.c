@@ -78,15 +78,6 @@ void ei_cli_show_list(struct json_object *o, const char *key, enum ei_output for
     ei_table_release(&t);
 }
 
-void ei_cli_put_escaped(struct ei_buf *b, const char *text) {
-    for (; *text != '\0'; text++) {
-        if (isalnum((unsigned char)*text) || strchr("-_.~", *text) != NULL)
-            ei_buf_putc(b, *text);
-        else
-            ei_buf_printf(b, "%%%02X", (unsigned char)*text);
-    }
-}
-
 static int request(struct ei_cli *c, bool gateway, const char *method, const char *path,
                    struct json_object *body, struct json_object **out, struct ei_error *e) {
     struct ei_cluster_address address;
@@ -118,7 +109,7 @@ int ei_cli_ask(struct ei_cli *c, bool gateway, const char *method, const char *p
 char *ei_cli_path(const char *folder, const char *name, const char *verb) {
     struct ei_buf path = {0};
     ei_buf_printf(&path, "%s/", folder);
-    ei_cli_put_escaped(&path, name);
+    ei_http_put_escaped(&path, name);
     ei_buf_printf(&path, "/%s", verb);
     return ei_buf_steal(&path);
 }

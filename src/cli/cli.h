@@ -125,8 +125,6 @@ struct ei_cluster_call {
 };
 int ei_cluster_call(const struct ei_cluster_address *a, const struct ei_cluster_call *c,
                     struct ei_buf *answer, struct ei_error *e);
-/* Fills *e from an error body {"error":{"code","message"}}; always returns -1. */
-int ei_cluster_error(const char *body, size_t len, int status, struct ei_error *e);
 
 /* ---- printing (print.c) ---- */
 enum ei_output { EI_OUTPUT_TABLE, EI_OUTPUT_JSON, EI_OUTPUT_CSV };
@@ -156,6 +154,11 @@ int ei_cmd_leave(struct ei_cli *c);
 int ei_cmd_job_export(struct ei_cli *c);
 int ei_cmd_job_stacks(struct ei_cli *c);
 int ei_cmd_job_profile(struct ei_cli *c);
+int ei_cmd_store_create(struct ei_cli *c);
+int ei_cmd_store_report(struct ei_cli *c);
+int ei_cmd_store_check(struct ei_cli *c);
+int ei_cmd_store_balance(struct ei_cli *c);
+int ei_cmd_store_webhdfs(struct ei_cli *c);
 int ei_cmd_spark(struct ei_cli *c);
 int ei_cmd_status(struct ei_cli *c);
 int ei_cmd_report(struct ei_cli *c);

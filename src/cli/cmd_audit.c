@@ -70,7 +70,7 @@ int ei_cmd_audit(struct ei_cli *c) {
                   ei_cli_get(c, "refused") != NULL ? "&refused=1" : "");
     if (user != NULL) {
         ei_buf_puts(&path, "&user=");
-        ei_cli_put_escaped(&path, user);
+        ei_http_put_escaped(&path, user);
     }
     int rc = ei_cli_ask(c, false, "GET", path.data, NULL, show_deeds);
     ei_buf_release(&path);

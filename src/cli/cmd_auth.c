@@ -41,7 +41,7 @@ int ei_cmd_auth_can(struct ei_cli *c) {
     ei_buf_puts(&path, "/v1/auth/can");
     for (size_t i = 0; i < EI_ARRAY_LEN(names); i++) {
         ei_buf_puts(&path, names[i]);
-        ei_cli_put_escaped(&path, values[i]);
+        ei_http_put_escaped(&path, values[i]);
     }
     int code = ei_cli_ask(c, false, "GET", path.data, NULL, show_ruling);
     ei_buf_release(&path);

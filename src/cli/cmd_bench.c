@@ -50,7 +50,7 @@ static int request(struct ei_http_client *http, const char *method, const char *
                                         body ? strlen(body) : 0, collect, &answer, e);
     int rc = status < 0 ? -1 : 0;
     if (status >= 300)
-        rc = ei_cluster_error(answer.data ? answer.data : "", answer.len, status, e);
+        rc = ei_http_answer_error(answer.data ? answer.data : "", answer.len, status, e);
     *out = rc == 0 ? json_tokener_parse(answer.data ? answer.data : "") : NULL;
     if (rc == 0 && *out == NULL)
         rc = ei_fail(e, EI_CORRUPT, "the master's answer is not JSON");

@@ -109,7 +109,7 @@ static int change(struct ei_cli *c, const char *path, bool create) {
         json_object_object_add(body, "name", json_object_new_string(c->argv[0]));
     } else {
         ei_buf_putc(&url, '/');
-        ei_cli_put_escaped(&url, c->argv[0]);
+        ei_http_put_escaped(&url, c->argv[0]);
     }
     int code = 2;
     if (ei_cli_share(c, body) == 0)

@@ -146,7 +146,7 @@ static enum taken taken_of(const struct ei_buf *answer, int status, unsigned lon
     json_object_put(o);
     if (status == 200)
         return rc;
-    (void)ei_cluster_error(answer->data != NULL ? answer->data : "", answer->len, status, &e);
+    (void)ei_http_answer_error(answer->data != NULL ? answer->data : "", answer->len, status, &e);
     return e.code == EI_STALE ? FROM_THE_START : NOT_YET;
 }
 

@@ -224,7 +224,7 @@ static int list_path(const struct ei_cli *c, struct ei_buf *path, long limit) {
         if (ei_cli_get(c, filters[i][0]) == NULL)
             continue;
         ei_buf_printf(path, "&%s=", filters[i][1]);
-        ei_cli_put_escaped(path, ei_cli_get(c, filters[i][0]));
+        ei_http_put_escaped(path, ei_cli_get(c, filters[i][0]));
     }
     for (size_t i = 0; i < EI_ARRAY_LEN(times); i++) {
         const char *text = ei_cli_get(c, times[i]);

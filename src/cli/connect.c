@@ -104,30 +104,6 @@ int ei_cluster_open(const struct ei_cluster_address *a, bool gateway, struct ei_
     return 0;
 }
 
-int ei_cluster_error(const char *body, size_t len, int status, struct ei_error *e) {
-    struct json_tokener *tokener = json_tokener_new();
-    struct json_object *o = json_tokener_parse_ex(tokener, body, (int)len);
-    json_tokener_free(tokener);
-    struct json_object *error = NULL, *code = NULL, *message = NULL;
-    if (json_object_is_type(o, json_type_object) && json_object_object_get_ex(o, "error", &error)) {
-        (void)json_object_object_get_ex(error, "code", &code);
-        (void)json_object_object_get_ex(error, "message", &message);
-    }
-    enum ei_code found = EI_INTERNAL;
-    const char *name = code == NULL ? "" : json_object_get_string(code);
-#define X(n, number, text, http, exit, retry)                                                      \
-    if (strcmp(name, text) == 0)                                                                   \
-        found = EI_##n;
-    EI_CODES(X)
-#undef X
-    if (message != NULL)
-        (void)ei_fail(e, found, "%s", json_object_get_string(message));
-    else
-        (void)ei_fail(e, found, "the cluster answered with HTTP status %d", status);
-    json_object_put(o);
-    return -1;
-}
-
 struct answer {
     struct ei_buf *body;
     size_t most;
@@ -189,7 +165,7 @@ int ei_cluster_call(const struct ei_cluster_address *a, const struct ei_cluster_
         char *asked = ei_client_address(a->masters);
         int status = request(a, c, body, e);
         if (status >= 300)
-            (void)ei_cluster_error(body->data == NULL ? "" : body->data, body->len, status, e);
+            (void)ei_http_answer_error(body->data == NULL ? "" : body->data, body->len, status, e);
         bool alone = status >= 300 && (e->code == EI_NOT_LEADER || e->code == EI_NO_SPACE);
         if (alone && masters > 1)
             ei_client_skip(a->masters, asked);

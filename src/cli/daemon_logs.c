@@ -97,7 +97,7 @@ static void read_source(void *data, size_t i) {
     ei_buf_printf(&path, "/v1/log?since_ms=%lld", (long long)s->since_ms);
     if (o->grep != NULL) {
         ei_buf_puts(&path, "&grep=");
-        ei_cli_put_escaped(&path, o->grep);
+        ei_http_put_escaped(&path, o->grep);
     }
     s->error.code = EI_OK;
     (void)ei_process_ask(o->all, s->process, path.data, NULL, &s->text, &s->error);

@@ -6,7 +6,9 @@
 
 #include <expat.h>
 #include <stdlib.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FILE_MAX (16u << 20)
 
@@ -70,6 +72,19 @@ int ei_hadoop_conf_file(const char *path, ei_hadoop_setting take, void *data, st
     ei_buf_release(&r.name);
     ei_buf_release(&r.value);
     return rc == 0 ? r.rc : rc;
+}
+
+int ei_hadoop_site(ei_hadoop_setting take, void *data, struct ei_error *e) {
+    static const char *const FILES[] = {"core-site.xml", "hdfs-site.xml"};
+    const char *named = getenv("HADOOP_CONF_DIR"), *home = getenv("HADOOP_HOME");
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && (named != NULL || home != NULL) && i < EI_ARRAY_LEN(FILES); i++) {
+        char *path = named != NULL ? ei_path_join(named, FILES[i])
+                                   : ei_asprintf("%s/etc/hadoop/%s", home, FILES[i]);
+        rc = access(path, F_OK) == 0 ? ei_hadoop_conf_file(path, take, data, e) : 0;
+        free(path);
+    }
+    return rc;
 }
 
 /* ---- generic options ---- */

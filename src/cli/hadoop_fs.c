@@ -5,12 +5,16 @@
 
 #include "base/mem.h"
 
+#include <errno.h>
 #include <grp.h>
+#include <poll.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define ANY 1000000 /* paths */
 
@@ -45,7 +49,7 @@ static const struct ei_fs_verb VERBS[] = {
     {"-df", "h", 0, ANY, "[-h] [PATH ...]", "how much room there is", ei_fs_df},
     {"-du", "s h v x", 0, ANY, "[-s] [-h] [-v] [PATH ...]", "sizes", ei_fs_du},
     {"-dus", "h v x", 0, ANY, "[-h] [PATH ...]", "the same as -du -s", ei_fs_dus},
-    {"-expunge", "immediate", 0, 0, "", "empty the trash: there is none", expunge},
+    {"-expunge", "immediate", 0, 0, "-immediate", "empty the trash", expunge},
     {"-find", "* L H", 0, ANY, "PATH ... [-name PATTERN] [-iname PATTERN] [-print] [-print0]",
      "names of files that match", ei_fs_find},
     {"-get", "f p crc ignoreCrc t: q:", 1, ANY, "[-f] [-p] PATH ... LOCAL", "fetch files",
@@ -64,12 +68,12 @@ static const struct ei_fs_verb VERBS[] = {
     {"-put", "f p l d t: q:", 1, ANY, "[-f] [-p] LOCAL ... PATH",
      "store files; - is standard input", ei_fs_put},
     {"-rm", "f r R skipTrash safely", 1, ANY, "[-f] [-r] [-skipTrash] PATH ...",
-     "remove; there is no trash", ei_fs_rm},
+     "remove; in the replicated store: into the trash, for a day", ei_fs_rm},
     {"-rmdir", "-ignore-fail-on-non-empty", 1, ANY, "[--ignore-fail-on-non-empty] PATH ...",
      "remove empty directories", ei_fs_rmdir},
     {"-rmr", "f skipTrash", 1, ANY, "PATH ...", "the same as -rm -r", ei_fs_rmr},
     {"-setrep", "R w", 2, ANY, "[-R] [-w] N PATH ...",
-     "for scripts that call it: the store keeps no copies of its own", ei_fs_setrep},
+     "how many copies the replicated store keeps; -w: wait for them", ei_fs_setrep},
     {"-stat", "R", 1, ANY, "[FORMAT] PATH ...",
      "%b bytes, %F kind, %n name, %u %g owner, %a %A mode, %y %Y changed, %x %X read, %o %r",
      ei_fs_stat},
@@ -108,7 +112,11 @@ bool ei_fs_given(const struct ei_fs *f, const char *option) {
 }
 
 int ei_fs_failed(struct ei_fs *f) {
-    (void)fflush(stdout); /* in the order in which it happened */
+    if (strstr(f->e.text, strerror(EPIPE)) != NULL && f->store.replicated != NULL &&
+        signal(SIGPIPE, SIG_DFL) != SIG_ERR &&
+        poll(&(struct pollfd){STDOUT_FILENO, 0, 0}, 1, 0) > 0)
+        (void)raise(SIGPIPE); /* who read it has had enough */
+    (void)fflush(stdout);     /* in the order in which it happened */
     (void)fprintf(stderr, "%s: %s\n", f->verb->name + 1, f->e.text);
     return 1;
 }
@@ -164,12 +172,16 @@ void ei_fs_size(char out[32], uint64_t bytes, bool human) {
 }
 
 const char *ei_fs_user(uid_t uid, char digits[16]) {
+    if (ei_store_person_name(uid) != NULL)
+        return ei_store_person_name(uid);
     const struct passwd *user = getpwuid(uid);
     (void)snprintf(digits, 16, "%u", uid);
     return user != NULL ? user->pw_name : digits;
 }
 
 const char *ei_fs_group(gid_t gid, char digits[16]) {
+    if (ei_store_person_name(gid) != NULL)
+        return ei_store_person_name(gid);
     const struct group *group = getgrgid(gid);
     (void)snprintf(digits, 16, "%u", gid);
     return group != NULL ? group->gr_name : digits;
@@ -178,8 +190,11 @@ const char *ei_fs_group(gid_t gid, char digits[16]) {
 /* ---- verbs about verbs ---- */
 
 static int expunge(struct ei_fs *f) {
-    (void)f;
-    return 0;
+    if (f->store.replicated == NULL || !ei_fs_given(f, "immediate"))
+        return 0; /* the leading master removes what is a day old */
+    return ei_store_remove(&f->store, ".Trash", &f->e) == 0 || f->e.code == EI_NOT_FOUND
+               ? 0
+               : ei_fs_failed(f);
 }
 
 static int describe(struct ei_fs *f, bool help) {
@@ -271,10 +286,15 @@ static int read_options(struct ei_fs *f, int argc, char **argv) {
     return 0;
 }
 
-/* Of all settings only the default file system says anything here. */
 static int take_setting(void *data, const char *name, const char *value, struct ei_error *e) {
+    struct ei_fs *f = data;
+    long number = strtol(value, NULL, 10);
+    if (strcmp(name, "fs.trash.interval") == 0)
+        f->no_trash = number == 0;
+    if (strcmp(name, "dfs.replication") == 0 && f->store.replicated != NULL && number >= 1)
+        f->store.replicated->upload.copies = (unsigned)EI_MIN(number, EI_COPIES_MAX);
     bool files = strcmp(name, "fs.defaultFS") == 0 || strcmp(name, "fs.default.name") == 0;
-    return files ? ei_store_choose(data, value, e) : 0;
+    return files ? ei_store_choose(&f->store, value, e) : 0;
 }
 
 /* ---- all of it ---- */
@@ -292,7 +312,8 @@ static int open_stores(struct ei_cli *c, struct ei_fs *f) {
 
 static int run(struct ei_fs *f, int argc, char **argv) {
     int words = 0;
-    if (ei_hadoop_generic(argc, argv, take_setting, &f->store, &words, &f->e) != 0) {
+    if ((f->store.replicated != NULL && ei_hadoop_site(take_setting, f, &f->e) != 0) ||
+        ei_hadoop_generic(argc, argv, take_setting, f, &words, &f->e) != 0) {
         (void)fprintf(stderr, "fs: %s\n", f->e.text);
         return EI_FS_WRONG;
     }
@@ -316,7 +337,8 @@ int ei_hadoop_fs(struct ei_cli *c, int argc, char **argv) {
         ei_store_release(&f.store);
         return ei_cli_fail(&f.e);
     }
-    (void)signal(SIGPIPE, SIG_DFL); /* no connections from here on: end like `cat | head` */
+    if (f.store.replicated == NULL) /* no connections from here on: end like `cat | head` */
+        (void)signal(SIGPIPE, SIG_DFL);
     int code = run(&f, argc, argv);
     ei_store_release(&f.store);
     ei_store_release(&f.here);

@@ -23,6 +23,7 @@ struct ei_fs {
     const char *given[EI_FS_GIVEN_MAX]; /* options without their dash */
     int given_count;
     const char *value; /* of the one that has one */
+    bool no_trash;
     struct ei_error e;
 };
 

@@ -29,13 +29,16 @@ static int remove_all(struct ei_fs *f, bool deep) {
             code = ei_fs_failed(f);
     for (size_t i = 0; i < found.count; i++) {
         const char *name = found.items[i].name;
-        if (S_ISDIR(found.items[i].st.st_mode) && !deep)
-            (void)ei_fail(&f->e, EI_INVALID, "`%s': Is a directory", name);
-        else if (ei_store_remove(&f->store, name, &f->e) == 0) {
+        char *inside =
+            f->no_trash || ei_fs_given(f, "skipTrash") ? NULL : ei_store_inside(&f->store, name);
+        if (S_ISDIR(found.items[i].st.st_mode) && !deep
+                ? ei_fail(&f->e, EI_INVALID, "`%s': Is a directory", name)
+            : inside != NULL ? ei_replicated_trash(f->store.replicated, inside, &f->e)
+                             : ei_store_remove(&f->store, name, &f->e))
+            code = ei_fs_failed(f);
+        else if (inside == NULL)
             (void)printf("Deleted %s\n", name);
-            continue;
-        }
-        code = ei_fs_failed(f);
+        free(inside);
     }
     ei_store_files_release(&found);
     return code;
@@ -139,7 +142,20 @@ int ei_fs_touch(struct ei_fs *f) {
 
 /* ---- copies ---- */
 
-/* As on a local file system: nothing changes, since the shared directory keeps its own copies. */
+/* In a shared directory nothing changes: it keeps its own copies. */
+static int set_copies(struct ei_fs *f, const char *name, long copies) {
+    char *inside = ei_store_inside(&f->store, name);
+    int rc = inside != NULL
+                 ? ei_replicated_change(
+                       f->store.replicated,
+                       ei_change_int(ei_change("copies", inside), "copies", copies), &f->e)
+                 : 0;
+    free(inside);
+    if (rc == 0)
+        (void)printf("Replication %ld set: %s\n", copies, name);
+    return rc == 0 ? 0 : ei_fs_failed(f);
+}
+
 int ei_fs_setrep(struct ei_fs *f) {
     struct ei_store_files found = {0};
     char *end;
@@ -153,8 +169,11 @@ int ei_fs_setrep(struct ei_fs *f) {
     int code = ei_fs_find_below(f, true, &found);
     for (size_t i = 0; i < found.count; i++)
         if (!S_ISDIR(found.items[i].st.st_mode))
-            (void)printf("Replication %ld set: %s\n", copies, found.items[i].name);
-    for (size_t i = 0; ei_fs_given(f, "w") && i < found.count; i++)
+            code |= set_copies(f, found.items[i].name, copies);
+    if (ei_fs_given(f, "w") && f->store.replicated != NULL &&
+        ei_store_settle(&f->store.replicated->address, "balance", NULL, &f->e) != 0)
+        code = ei_fs_failed(f);
+    for (size_t i = 0; ei_fs_given(f, "w") && code == 0 && i < found.count; i++)
         if (!S_ISDIR(found.items[i].st.st_mode))
             (void)printf("Waiting for %s ... done\n", found.items[i].name);
     ei_store_files_release(&found);

@@ -87,21 +87,12 @@ static int keep_attributes(const struct way *w, const struct ei_store_file *from
                : -1;
 }
 
-static int copy_file(const struct way *w, const char *from, const char *to) {
-    int fd = -1, rc = ei_store_read(w->from, from, &fd, &w->f->e);
-    if (rc == 0)
-        rc = ei_store_write(w->to, to, fd, w->replace, &w->f->e);
-    if (fd >= 0)
-        (void)close(fd);
-    return rc;
-}
-
 /* A file, or a directory with all that is in it. */
 static int copy_tree(const struct way *w, const struct ei_store_file *from, const char *to) {
     struct ei_store_files inside = {0};
     int rc;
     if (!S_ISDIR(from->st.st_mode)) {
-        rc = copy_file(w, from->name, to);
+        rc = ei_store_copy_file(w->from, from->name, w->to, to, w->replace, &w->f->e);
         return rc == 0 ? keep_attributes(w, from, to) : rc;
     }
     rc = ei_store_list(w->from, from->name, false, &inside, &w->f->e);
@@ -140,6 +131,9 @@ static int bring_all(const struct way *w, const char *name, struct ei_store_file
     size_t sources = EI_MAX((size_t)w->f->path_count, found->count);
     if (find_target(w, name, sources, &to, &into) != 0)
         code = ei_fs_failed(w->f);
+    struct ei_replicated *gathers = how == copy ? w->to->replicated : NULL;
+    if (gathers != NULL)
+        gathers->gather = true;
     for (size_t i = 0; to != NULL && i < found->count; i++) {
         char *path = target_of(to, into, found->items[i].name);
         int rc = into && w->replace && named_before(found, i)
@@ -150,6 +144,8 @@ static int bring_all(const struct way *w, const char *name, struct ei_store_file
             code = ei_fs_failed(w->f);
         free(path);
     }
+    if (gathers != NULL && ei_upload_commit(&gathers->upload, &w->f->e) != 0)
+        code = ei_fs_failed(w->f);
     free(to);
     ei_store_files_release(found);
     return code;

@@ -85,7 +85,8 @@ static void widen(struct listing *l, const struct stat *st) {
 static void print_file(const struct listing *l, const struct ei_store_file *file) {
     const struct stat *st = &file->st;
     bool directory = S_ISDIR(st->st_mode);
-    char mode[10], size[32], when[32], uid[16], gid[16];
+    char mode[10], size[32], when[32], uid[16], gid[16],
+        copies[2] = {(char)('0' + EI_MAX(file->copies, 1u))};
     struct tm t;
     if (ei_fs_given(l->f, "C")) {
         (void)puts(file->name);
@@ -96,7 +97,7 @@ static void print_file(const struct listing *l, const struct ei_store_file *file
     (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M",
                    localtime_r(&time_of(l->f, st)->tv_sec, &t));
     (void)printf("%c%s %3s %-*s %-*s %*s %s %s\n", directory ? 'd' : '-', mode,
-                 directory ? "-" : "1", l->user, ei_fs_user(st->st_uid, uid), l->group,
+                 directory ? "-" : copies, l->user, ei_fs_user(st->st_uid, uid), l->group,
                  ei_fs_group(st->st_gid, gid), l->size, size, when, file->name);
 }
 
@@ -151,6 +152,11 @@ struct sum {
 
 static int add_up(struct ei_fs *f, const struct ei_store_file *file, struct sum *sum) {
     struct ei_store_files inside = {0};
+    if (file->sums.names > 0) {
+        *sum = (struct sum){(uint64_t)(file->sums.names - file->sums.files),
+                            (uint64_t)file->sums.files, (uint64_t)file->sums.bytes};
+        return 0;
+    }
     *sum =
         (struct sum){S_ISDIR(file->st.st_mode), !S_ISDIR(file->st.st_mode), length_of(&file->st)};
     int code =
@@ -180,8 +186,12 @@ static int print_sizes(struct ei_fs *f, const struct ei_store_files *files) {
     int second = titled ? (int)strlen(header[1]) : width;
     if (titled)
         (void)printf("%-*s  %s  FULL_PATH_NAME\n", width, header[0], header[1]);
-    for (size_t i = 0; i < files->count; i++)
-        (void)printf("%-*s  %-*s  %s\n", width, sizes[i], second, sizes[i], files->items[i].name);
+    for (size_t i = 0; i < files->count; i++) {
+        char space[32];
+        ei_fs_size(space, (uint64_t)files->items[i].sums.space, ei_fs_given(f, "h"));
+        (void)printf("%-*s  %-*s  %s\n", width, sizes[i], second,
+                     files->items[i].sums.names > 0 ? space : sizes[i], files->items[i].name);
+    }
     free(sizes);
     return code;
 }
@@ -198,7 +208,8 @@ static int sizes_of(struct ei_fs *f, bool summary) {
             continue;
         }
         EI_GROW(shown.items, shown.count, shown.capacity);
-        shown.items[shown.count++] = (struct ei_store_file){ei_strdup(file->name), file->st};
+        shown.items[shown.count++] =
+            (struct ei_store_file){ei_strdup(file->name), file->st, file->sums};
     }
     code |= print_sizes(f, summary ? &found : &shown);
     ei_store_files_release(&found);
@@ -214,7 +225,16 @@ int ei_fs_dus(struct ei_fs *f) {
     return sizes_of(f, true);
 }
 
-/* In columns of Hadoop's widths. There are no quotas. */
+static void print_quota(int width, int64_t quota, int64_t used, bool human) {
+    char all[32] = "none", left[32] = "inf";
+    if (quota > 0) {
+        ei_fs_size(all, (uint64_t)quota, human);
+        ei_fs_size(left, (uint64_t)EI_MAX(quota - used, 0), human);
+    }
+    (void)printf("%*s %15s ", width, all, left);
+}
+
+/* In columns of Hadoop's widths. */
 int ei_fs_count(struct ei_fs *f) {
     struct ei_store_files found = {0};
     bool quotas = ei_fs_given(f, "q") || ei_fs_given(f, "u"), only = ei_fs_given(f, "u");
@@ -234,8 +254,11 @@ int ei_fs_count(struct ei_fs *f) {
         ei_fs_size(directories, sum.directories, human);
         ei_fs_size(files, sum.files, human);
         ei_fs_size(bytes, sum.bytes, human);
-        if (quotas)
-            (void)printf("%12s %15s %15s %15s ", "none", "inf", "none", "inf");
+        const struct ei_name_sums *s = &found.items[i].sums;
+        if (quotas) {
+            print_quota(12, s->names_quota, s->names, human);
+            print_quota(15, s->space_quota, s->space, human);
+        }
         if (!only)
             (void)printf("%12s %12s %18s ", directories, files, bytes);
         (void)puts(found.items[i].name);
@@ -317,7 +340,7 @@ static void print_member(char what, const struct ei_store_file *file) {
         (void)printf("%d", directory ? 0 : BLOCK_BYTES);
         break;
     case 'r':
-        (void)printf("%d", directory ? 0 : 1);
+        (void)printf("%u", directory ? 0 : EI_MAX(file->copies, 1u));
         break;
     case 'x':
     case 'X':

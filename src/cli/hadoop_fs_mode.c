@@ -104,8 +104,11 @@ static int give(struct ei_fs *f, const char *user, const char *group) {
     struct ei_store_files found = {0};
     uid_t uid = (uid_t)-1;
     gid_t gid = (gid_t)-1;
-    if ((user[0] != '\0' && find_user(user, &uid, &f->e) != 0) ||
-        (group[0] != '\0' && find_group(group, &gid, &f->e) != 0))
+    if (f->store.replicated != NULL) {
+        uid = user[0] != '\0' ? ei_store_person(user) : uid;
+        gid = group[0] != '\0' ? ei_store_person(group) : gid;
+    } else if ((user[0] != '\0' && find_user(user, &uid, &f->e) != 0) ||
+               (group[0] != '\0' && find_group(group, &gid, &f->e) != 0))
         return ei_fs_failed(f);
     f->paths++;
     f->path_count--;

@@ -18,15 +18,6 @@
 #define CHUNK_BYTES 512
 #define BLOCK_BYTES (128u << 20) /* as HDFS would have cut it */
 
-static int copy_out(struct ei_fs *f, const char *name, int to) {
-    int fd, rc = ei_store_read(&f->store, name, &fd, &f->e);
-    if (rc == 0) {
-        rc = ei_copy_hashed(fd, to, NULL, &f->e);
-        (void)close(fd);
-    }
-    return rc == 0 || f->e.code == EI_NOT_FOUND ? rc : ei_wrap(&f->e, "`%s'", name);
-}
-
 static int is_directory(struct ei_fs *f, const struct ei_store_file *file) {
     return S_ISDIR(file->st.st_mode)
                ? ei_fail(&f->e, EI_INVALID, "`%s': Is a directory", file->name)
@@ -40,9 +31,12 @@ static int unpack(struct ei_fs *f, const char *name) {
     Eider__V1__FileSlice slice = EIDER__V1__FILE_SLICE__INIT, *const list[] = {&slice};
     struct ei_text_block block;
     int more;
-    slice.path = ei_store_path(&f->store, name, &f->e);
-    if (slice.path == NULL)
+    char *stage = NULL;
+    slice.path = ei_stage_in(&f->store, name, &stage, &f->e);
+    if (slice.path == NULL) {
+        ei_stage_remove(stage);
         return -1;
+    }
     struct ei_text_blocks *blocks = ei_text_blocks_create(list, 1);
     while ((more = ei_text_blocks_next(blocks, &block, &f->e)) == 1)
         if (fwrite(block.data, 1, block.len, stdout) != block.len) {
@@ -52,6 +46,7 @@ static int unpack(struct ei_fs *f, const char *name) {
     (void)fflush(stdout); /* the next file may go around it */
     ei_text_blocks_destroy(blocks);
     free(slice.path);
+    ei_stage_remove(stage);
     return more;
 }
 
@@ -65,7 +60,7 @@ static int check_text(struct ei_fs *f, const char *name) {
                  {"\x28\xb5\x2f\xfd", "compressed with zstd, but its name does not end in .zst"}};
     char first[4] = {0};
     int fd;
-    if (ei_store_read(&f->store, name, &fd, &f->e) != 0)
+    if (ei_store_read_part(&f->store, name, 0, sizeof first, &fd, &f->e) != 0)
         return -1;
     ssize_t n = pread(fd, first, sizeof first, 0);
     (void)close(fd);
@@ -85,7 +80,7 @@ static int print_all(struct ei_fs *f, bool text) {
         if (rc == 0 && text && ei_text_is_compressed(name))
             rc = unpack(f, name);
         else if (rc == 0 && (!text || (rc = check_text(f, name)) == 0))
-            rc = copy_out(f, name, STDOUT_FILENO);
+            rc = ei_store_print(&f->store, name, STDOUT_FILENO, &f->e);
         if (rc != 0)
             code = ei_fs_failed(f);
     }
@@ -103,9 +98,16 @@ int ei_fs_text(struct ei_fs *f) {
 
 /* ---- head and tail ---- */
 
-static int read_on(struct ei_fs *f, int fd, unsigned seconds) {
-    while (ei_copy_hashed(fd, STDOUT_FILENO, NULL, &f->e) == 0)
-        (void)sleep(seconds);
+static int read_on(struct ei_fs *f, const char *name, int fd, unsigned seconds) {
+    char *inside = ei_store_inside(&f->store, name);
+    while (ei_copy_hashed(fd, STDOUT_FILENO, NULL, &f->e) == 0 && sleep(seconds) == 0) {
+        off_t at = lseek(fd, 0, SEEK_CUR);
+        if (inside != NULL && (ei_replicated_read(f->store.replicated, inside, (uint64_t)at,
+                                                  UINT64_MAX, fd, &f->e) != 0 ||
+                               lseek(fd, at, SEEK_SET) < 0))
+            break;
+    }
+    free(inside);
     return ei_fs_failed(f);
 }
 
@@ -120,14 +122,15 @@ static int piece(struct ei_fs *f, bool end) {
         int fd = -1;
         ssize_t n = -1;
         if (is_directory(f, &found.items[i]) == 0 &&
-            ei_store_read(&f->store, found.items[i].name, &fd, &f->e) == 0 &&
+            ei_store_read_part(&f->store, found.items[i].name, (uint64_t)at, sizeof bytes, &fd,
+                               &f->e) == 0 &&
             (n = pread(fd, bytes, sizeof bytes, at)) < 0)
             (void)ei_fail_errno(&f->e, EI_IO, errno, "`%s'", found.items[i].name);
         code = n < 0 ? ei_fs_failed(f) : code;
         (void)fwrite(bytes, 1, n > 0 ? (size_t)n : 0, stdout);
         (void)fflush(stdout);
         if (n >= 0 && end && ei_fs_given(f, "f") && lseek(fd, at + n, SEEK_SET) >= 0)
-            code = read_on(f, fd, (unsigned)EI_MAX(seconds, 1));
+            code = read_on(f, found.items[i].name, fd, (unsigned)EI_MAX(seconds, 1));
         if (fd >= 0)
             (void)close(fd);
     }
@@ -174,7 +177,7 @@ int ei_fs_getmerge(struct ei_fs *f) {
         const struct stat *st = &found.items[i].st;
         if (S_ISDIR(st->st_mode))
             continue;
-        rc = copy_out(f, found.items[i].name, d.fd);
+        rc = ei_store_print(&f->store, found.items[i].name, d.fd, &f->e);
         bool ended =
             ei_fs_given(f, "nl") && (st->st_size > 0 || !ei_fs_given(f, "skip-empty-file"));
         if (rc == 0 && ended && write(d.fd, "\n", 1) != 1)

@@ -22,6 +22,7 @@
 struct jar {
     struct ei_cluster_address address;
     struct ei_store store;
+    char *stage;
     struct ei_mapreduce job;
     struct json_object *order, *conf; /* owned; conf: all -D */
     const char *mapper, *combiner, *reducer, *partitioner;
@@ -255,7 +256,7 @@ static int ship(struct jar *j, const char *text, size_t len, const char *suffix,
         *hash = '\0';
     const char *slash = strrchr(uri, '/');
     const char *name = hash != NULL && hash[1] != '\0' ? hash + 1 : slash != NULL ? slash + 1 : uri;
-    char *path = ei_store_is_uri(uri) ? ei_store_path(&j->store, uri, e) : ei_strdup(uri);
+    char *path = ei_store_is_uri(uri) ? ei_stage_in(&j->store, uri, &j->stage, e) : ei_strdup(uri);
     char *sent = ei_asprintf("%s%s", name, suffix);
     int rc = path == NULL ? -1 : 0;
     if (rc == 0 && suffix[0] != '\0')
@@ -374,7 +375,7 @@ static size_t item_length(const char *list) {
 static int add_inputs(struct jar *j, const char *list, struct ei_error *e) {
     while (*list != '\0') {
         size_t n = item_length(list);
-        char *one = ei_strndup(list, n), *path = ei_store_path(&j->store, one, e);
+        char *one = ei_strndup(list, n), *path = ei_stage_in(&j->store, one, &j->stage, e);
         free(one);
         if (path == NULL)
             return -1;
@@ -461,7 +462,7 @@ static int read_options(struct jar *j, int argc, char **argv, struct ei_error *e
     }
     if (j->job.input_count == 0 || j->output == NULL)
         return ei_fail(e, EI_USAGE, "-input and -output are needed");
-    j->job.output = ei_store_path(&j->store, j->output, e);
+    j->job.output = ei_stage_for(&j->store, j->output, &j->stage, e);
     json_object_object_add(j->job.rules, "text_lines", json_object_new_boolean(true));
     return j->job.output != NULL ? read_programs(j, e) : -1;
 }
@@ -576,6 +577,8 @@ static int run(struct jar *j, struct ei_error *e) {
         return -1;
     say("INFO", "Running job: job_0_%04lld", id);
     int rc = ei_mapreduce_wait(&j->job, &j->address, id, show_progress, j, &job, e);
+    if (rc == 0 && strcmp(ei_cli_text(job, "state"), "succeeded") == 0)
+        rc = ei_stage_out(&j->store, j->job.output, j->output, e);
     if (rc == 0)
         rc = show_result(j, id, job);
     json_object_put(job);
@@ -600,6 +603,7 @@ int ei_hadoop_jar(struct ei_cli *c, int argc, char **argv) {
             code = -1;
         else
             code = run(&j, &e);
+        ei_stage_remove(j.stage);
         ei_store_release(&j.store);
         ei_cluster_address_release(&j.address);
     }

@@ -46,7 +46,7 @@ static int try_once(struct ei_keys *k, const char *method, const char *path, con
     int status = ei_http_client_request(k->http, method, path, "application/octet-stream", body,
                                         len, collect, &got, e);
     if (status >= 300) {
-        rc = ei_cluster_error(got.data != NULL ? got.data : "", got.len, status, e);
+        rc = ei_http_answer_error(got.data != NULL ? got.data : "", got.len, status, e);
     } else if (status > 0) {
         ei_buf_append(answer, got.data, got.len);
         rc = 0;
@@ -118,7 +118,7 @@ int ei_keys_check(const struct ei_cli *c, const char *what, const char *name) {
 char *ei_keys_path(const char *key) {
     struct ei_buf path = {0};
     ei_buf_puts(&path, "/v1/keys/");
-    ei_cli_put_escaped(&path, key[0] == '/' ? key + 1 : key);
+    ei_http_put_escaped(&path, key[0] == '/' ? key + 1 : key);
     ei_buf_putc(&path, '?');
     return ei_buf_steal(&path);
 }
@@ -139,7 +139,7 @@ int ei_keys_list(struct ei_keys *k, const char *key, const char *parameters,
         if (next.len > 0)
             ei_buf_puts(&path, "&from=");
         if (next.len > 0)
-            ei_cli_put_escaped(&path, next.data);
+            ei_http_put_escaped(&path, next.data);
         rc = ei_keys_json(k, "GET", path.data, NULL, &o, e);
         ei_buf_clear(&next);
         if (rc == 0 && json_object_object_get_ex(o, "keys", &list))
@@ -160,7 +160,7 @@ int ei_keys_wait(struct ei_keys *k, const char *key, bool below, int64_t *after,
     struct ei_buf path = {0};
     struct json_object *answer = NULL, *list = NULL;
     ei_buf_puts(&path, "/v1/events?key=");
-    ei_cli_put_escaped(&path, key);
+    ei_http_put_escaped(&path, key);
     ei_buf_printf(&path, "&recursive=%d&wait_ms=%lld", below,
                   (long long)EI_MIN(wait_ms, WAIT_STEP_MS));
     if (*after >= 0)

@@ -208,8 +208,8 @@ static void read_stream(struct reader *r) {
         return;
     bool refused = status > 0 && status != 200, whole = status == 200 && put_held(r, &e) == 0;
     if (refused)
-        (void)ei_cluster_error(r->refusal.data == NULL ? "" : r->refusal.data, r->refusal.len,
-                               status, &e);
+        (void)ei_http_answer_error(r->refusal.data == NULL ? "" : r->refusal.data, r->refusal.len,
+                                   status, &e);
     ei_buf_clear(&r->refusal);
     (void)pthread_mutex_lock(&a->lock);
     if (refused && a->tasks > 1)

@@ -66,7 +66,8 @@ cli_lib = static_library('ei_cli',
   'result.c',
   'secret.c',
   'splits.c',
-  'store.c',
+  'store.c', 'store_files.c', 'store_stage.c', 'replicated.c', 'cmd_store.c',
+  'hadoop_admin.c', 'hadoop_home.c', 'webhdfs.c', 'webhdfs_door.c',
   'supervisor.c',
   'supervisor_files.c',
   'support.c',
@@ -74,7 +75,7 @@ cli_lib = static_library('ei_cli',
   'up_settings.c',
   'words.c',
   include_directories: inc,
-  dependencies: [base_dep, text_dep, wire_dep, records_dep, alert_dep, os_dep, pki_dep, http_dep, duck_dep, json_c_dep, fyaml_dep, expat_dep, ssl_dep, thread_dep])
+  dependencies: [base_dep, text_dep, wire_dep, records_dep, alert_dep, os_dep, pki_dep, http_dep, files_dep, duck_dep, json_c_dep, fyaml_dep, expat_dep, ssl_dep, thread_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc)
 eider_exe = executable('eider', 'main.c', include_directories: inc,
   link_with: cli_lib,

@@ -56,7 +56,6 @@ void ei_cli_put_bytes(struct ei_table *t, int64_t n);
 void ei_cli_put_day(struct ei_table *t, int64_t unix_ms); /* "2026-12-24"; 0: "-" */
 /* "right" has an r or l for each column. */
 void ei_cli_put_header(struct ei_table *t, const char *const *names, const char *right);
-void ei_cli_put_escaped(struct ei_buf *b, const char *text); /* into a URL */
 /* /v1/jobs/ID[suffix] of the only argument; NULL and a sentence if it is no job id. Owned. */
 char *ei_cli_job_path(struct ei_cli *c, const char *suffix);
 /* For JSON the whole answer, else the array `key` of o as a table: `row` puts one element. */

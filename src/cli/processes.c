@@ -63,7 +63,7 @@ int ei_process_ask(const struct ei_processes *all, const struct ei_process *p, c
     ei_http_client_close(client);
     ei_buf_puts(answer, "");
     if (status >= 400 && answer->len > 0 && answer->data[0] == '{')
-        return ei_cluster_error(answer->data, answer->len, status, e);
+        return ei_http_answer_error(answer->data, answer->len, status, e);
     return status;
 }
 

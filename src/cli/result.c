@@ -297,7 +297,7 @@ static void put_end(struct ei_result *r, struct json_object *end) {
 
 static int take_error(struct ei_result *r, const char *line, size_t len) {
     clear_progress(r);
-    (void)ei_cluster_error(line, len, 500, &r->error);
+    (void)ei_http_answer_error(line, len, 500, &r->error);
     r->ended = true;
     return 0;
 }
@@ -399,7 +399,7 @@ int ei_result_ask(struct ei_result *r, struct ei_http_client *client, const char
     if (status < 0 && !r->differs)
         (void)ei_wrap(e, "the connection to the gateway was lost");
     else if (status >= 0 && status != 200)
-        rc = ei_cluster_error(a.raw.data == NULL ? "" : a.raw.data, a.raw.len, status, e);
+        rc = ei_http_answer_error(a.raw.data == NULL ? "" : a.raw.data, a.raw.len, status, e);
     else if (status == 200)
         rc = finish(r, e);
     ei_buf_release(&a.raw);

@@ -1,4 +1,4 @@
-#include "cli/store.h"
+#include "cli/store_shared.h"
 
 #include "base/mem.h"
 #include "os/os.h"
@@ -67,23 +67,33 @@ bool ei_store_knows_host(const struct ei_store *s, const char *host) {
     return false;
 }
 
-int ei_store_open(struct ei_store *s, const struct ei_cluster_address *a, struct ei_error *e) {
+static int open_directory(struct ei_store *s, const struct ei_cluster_address *a,
+                          struct ei_error *e) {
     const char *given = getenv("EIDER_STORE");
     struct ei_account self;
-    *s = (struct ei_store){0};
-    if (a->connected && (given == NULL || given[0] == '\0'))
+    if (s->replicated == NULL && a->connected && (given == NULL || given[0] == '\0'))
         return ei_fail(e, EI_USAGE,
                        "the cluster's machines do not see files that lie only here: let "
-                       "EIDER_STORE name a directory that all of them and this one share");
+                       "EIDER_STORE name a directory that all of them and this one share, or make "
+                       "the replicated store: `eider store create`");
     ei_account_self(&self);
     s->root = given != NULL && given[0] != '\0' ? ei_path_absolute(given, NULL)
                                                 : ei_path_join(a->data_dir, "store");
-    s->home = ei_asprintf("/user/%s", self.name);
+    s->home = ei_asprintf("/user/%s", s->replicated != NULL ? s->replicated->user : self.name);
     add_hosts(s, a);
     char *path = ei_store_path(s, "", NULL);
-    (void)ei_mkdirs(path, 0755, NULL); /* everybody has a home */
+    if (s->replicated == NULL)
+        (void)ei_mkdirs(path, 0755, NULL); /* everybody has a home */
     free(path);
     return 0;
+}
+
+int ei_store_open(struct ei_store *s, const struct ei_cluster_address *a, struct ei_error *e) {
+    const char *given = getenv("EIDER_STORE");
+    *s = (struct ei_store){0};
+    if ((given == NULL || given[0] == '\0') && ei_replicated_open(a, &s->replicated, e) != 0)
+        return -1;
+    return open_directory(s, a, e);
 }
 
 void ei_store_open_here(struct ei_store *s) {
@@ -96,6 +106,7 @@ void ei_store_release(struct ei_store *s) {
     for (size_t i = 0; i < s->host_count; i++)
         free(s->hosts[i]);
     free(s->hosts);
+    ei_replicated_close(s->replicated);
     *s = (struct ei_store){0};
 }
 
@@ -182,13 +193,15 @@ int ei_store_choose(struct ei_store *s, const char *uri, struct ei_error *e) {
         return 0;
     free(s->root);
     free(s->home);
+    ei_replicated_close(s->replicated);
+    s->replicated = NULL;
     s->root = ei_strdup("");
     s->home = ei_path_absolute(".", NULL);
     return 0;
 }
 
 /* The name of a path below the root, written as `like` was. */
-static char *name_of(const struct ei_store *s, const char *path, const char *like) {
+char *ei_store_name_of(const struct ei_store *s, const char *path, const char *like) {
     size_t root = is_local(like) ? 0 : strlen(s->root), prefix = prefix_length(like);
     const char *inside = path + root;
     size_t home = strlen(s->home);
@@ -212,11 +225,11 @@ static void add(const struct ei_store *s, struct ei_store_files *out, const char
     if (stat(path, &st) != 0)
         return; /* gone meanwhile */
     EI_GROW(out->items, out->count, out->capacity);
-    out->items[out->count++] = (struct ei_store_file){name_of(s, path, like), st};
+    out->items[out->count++] = (struct ei_store_file){ei_store_name_of(s, path, like), st};
 }
 
-int ei_store_find(const struct ei_store *s, const char *pattern, struct ei_store_files *out,
-                  struct ei_error *e) {
+int ei_shared_find(const struct ei_store *s, const char *pattern, struct ei_store_files *out,
+                   struct ei_error *e) {
     char *path = ei_store_path(s, pattern, e);
     glob_t found = {0};
     size_t before = out->count;
@@ -234,8 +247,8 @@ int ei_store_find(const struct ei_store *s, const char *pattern, struct ei_store
                : ei_fail(e, EI_NOT_FOUND, "`%s': No such file or directory", pattern);
 }
 
-int ei_store_list(const struct ei_store *s, const char *name, bool deep, struct ei_store_files *out,
-                  struct ei_error *e) {
+int ei_shared_list(const struct ei_store *s, const char *name, bool deep,
+                   struct ei_store_files *out, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     struct dirent **entries;
     if (path == NULL)
@@ -252,7 +265,7 @@ int ei_store_list(const struct ei_store *s, const char *name, bool deep, struct 
             add(s, out, full, name);
             if (rc == 0 && deep && out->count > before && S_ISDIR(out->items[before].st.st_mode)) {
                 char *below = ei_strdup(out->items[before].name);
-                rc = ei_store_list(s, below, true, out, e);
+                rc = ei_shared_list(s, below, true, out, e);
                 free(below);
             }
         }
@@ -279,7 +292,7 @@ static int done(int rc, char *path, const char *name, struct ei_error *e) {
                                    err, "`%s'", name);
 }
 
-int ei_store_read(const struct ei_store *s, const char *name, int *fd, struct ei_error *e) {
+int ei_shared_read(const struct ei_store *s, const char *name, int *fd, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     if (path == NULL)
         return -1;
@@ -347,8 +360,8 @@ static int fill(struct ei_store_draft *d, int from, char *hash, struct ei_error 
     return ei_copy_hashed(from, d->fd, hash, e) == 0 ? 0 : ei_wrap(e, "`%s'", d->name);
 }
 
-int ei_store_write(const struct ei_store *s, const char *name, int from, bool replace,
-                   struct ei_error *e) {
+int ei_shared_write(const struct ei_store *s, const char *name, int from, bool replace,
+                    struct ei_error *e) {
     struct ei_store_draft d;
     int rc = ei_store_draft(s, name, replace, &d, e);
     if (rc == 0)
@@ -356,7 +369,7 @@ int ei_store_write(const struct ei_store *s, const char *name, int from, bool re
     return ei_store_finish(&d, rc == 0, e);
 }
 
-int ei_store_append(const struct ei_store *s, const char *name, int from, struct ei_error *e) {
+int ei_shared_append(const struct ei_store *s, const char *name, int from, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     struct stat st;
     if (path == NULL)
@@ -372,7 +385,7 @@ int ei_store_append(const struct ei_store *s, const char *name, int from, struct
     return rc;
 }
 
-int ei_store_mkdir(const struct ei_store *s, const char *name, bool parents, struct ei_error *e) {
+int ei_shared_mkdir(const struct ei_store *s, const char *name, bool parents, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     struct stat st;
     if (path == NULL)
@@ -389,32 +402,32 @@ int ei_store_mkdir(const struct ei_store *s, const char *name, bool parents, str
     return rc;
 }
 
-int ei_store_chmod(const struct ei_store *s, const char *name, mode_t mode, struct ei_error *e) {
+int ei_shared_chmod(const struct ei_store *s, const char *name, mode_t mode, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     return path == NULL ? -1 : done(chmod(path, mode), path, name, e);
 }
 
-int ei_store_chown(const struct ei_store *s, const char *name, uid_t user, gid_t group,
-                   struct ei_error *e) {
+int ei_shared_chown(const struct ei_store *s, const char *name, uid_t user, gid_t group,
+                    struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     return path == NULL ? -1 : done(chown(path, user, group), path, name, e);
 }
 
-int ei_store_set_times(const struct ei_store *s, const char *name, const struct timespec times[2],
-                       struct ei_error *e) {
+int ei_shared_set_times(const struct ei_store *s, const char *name, const struct timespec times[2],
+                        struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     return path == NULL ? -1 : done(utimensat(AT_FDCWD, path, times, 0), path, name, e);
 }
 
-bool ei_store_may(const struct ei_store *s, const char *name, int how) {
+bool ei_shared_may(const struct ei_store *s, const char *name, int how) {
     char *path = ei_store_path(s, name, NULL);
     bool may = path != NULL && access(path, how) == 0;
     free(path);
     return may;
 }
 
-int ei_store_space(const struct ei_store *s, const char *name, uint64_t *bytes, uint64_t *available,
-                   struct ei_error *e) {
+int ei_shared_space(const struct ei_store *s, const char *name, uint64_t *bytes,
+                    uint64_t *available, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     return path == NULL ? -1 : done(ei_disk_room(path, available, bytes) ? 0 : -1, path, name, e);
 }
@@ -423,7 +436,7 @@ static bool is_root(const struct ei_store *s, const char *path) {
     return strcmp(path, s->root) == 0 || strcmp(path, "/") == 0;
 }
 
-int ei_store_remove(const struct ei_store *s, const char *name, struct ei_error *e) {
+int ei_shared_remove(const struct ei_store *s, const char *name, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     if (path == NULL)
         return -1;
@@ -433,7 +446,7 @@ int ei_store_remove(const struct ei_store *s, const char *name, struct ei_error 
     return rc;
 }
 
-int ei_store_rmdir(const struct ei_store *s, const char *name, struct ei_error *e) {
+int ei_shared_rmdir(const struct ei_store *s, const char *name, struct ei_error *e) {
     char *path = ei_store_path(s, name, e);
     if (path == NULL)
         return -1;
@@ -445,8 +458,8 @@ int ei_store_rmdir(const struct ei_store *s, const char *name, struct ei_error *
     return ei_fail(e, EI_EXISTS, "`%s': Directory is not empty", name);
 }
 
-int ei_store_rename(const struct ei_store *s, const char *from, const char *to,
-                    struct ei_error *e) {
+int ei_shared_rename(const struct ei_store *s, const char *from, const char *to,
+                     struct ei_error *e) {
     if (is_local(from) != is_local(to) && s->root[0] != '\0')
         return ei_fail(e, EI_UNSUPPORTED, "`%s': Does not match target filesystem", from);
     char *old = ei_store_path(s, from, e);
@@ -486,9 +499,9 @@ static int keep(const char *to, int from, char hash[EI_SHA256_HEX], struct ei_er
 
 int ei_store_keep(const struct ei_cluster_address *a, const char *path, char hash[EI_SHA256_HEX],
                   char **kept, struct ei_error *e) {
-    struct ei_store s;
+    struct ei_store s = {0};
     *kept = NULL;
-    if (ei_store_open(&s, a, e) != 0)
+    if (open_directory(&s, a, e) != 0)
         return -1;
     char *directory = ei_path_join(s.root, KEPT_DIRECTORY);
     int fd = open(path, O_RDONLY | O_CLOEXEC), rc = -1;

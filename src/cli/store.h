@@ -1,6 +1,6 @@
-/* The cluster's default store: files under names that every machine knows. For now it is a
- * directory that all machines share ($EIDER_STORE, or `store` in the cluster's directory); whatever
- * takes its place has to offer what is here. Nobody else knows where things are.
+/* The cluster's default store: files under names that every machine knows. It is the replicated one
+ * where that was made, else a directory that all machines share ($EIDER_STORE, or `store` in the
+ * cluster's directory).
  *
  * Names are written as Hadoop does: "/a/b", "hdfs://HOST/a/b", and "b" for "/user/NAME/b";
  * "file:///a/b" is a file of the machine itself. What lies elsewhere (s3a://, another HOST) is
@@ -8,7 +8,7 @@
 #ifndef EIDER_CLI_STORE_H
 #define EIDER_CLI_STORE_H
 
-#include "cli/cli.h"
+#include "cli/replicated.h"
 
 #include <sys/stat.h>
 
@@ -16,6 +16,7 @@ struct ei_store {
     char *root, *home; /* owned; root "": the files of this machine */
     char **hosts;      /* owned: names of the cluster's machines */
     size_t host_count, host_capacity;
+    struct ei_replicated *replicated; /* owned, or NULL */
 };
 int ei_store_open(struct ei_store *s, const struct ei_cluster_address *a, struct ei_error *e);
 /* The files of this machine, with names as in a shell here. */
@@ -27,6 +28,13 @@ bool ei_store_is_uri(const char *name); /* else it says nothing about where */
 /* Is this machine of the cluster, as in HOST, HOST:PORT? */
 bool ei_store_knows_host(const struct ei_store *s, const char *host);
 
+/* Its path in the replicated store, for the caller to free; NULL if it is not in there. */
+char *ei_store_inside(const struct ei_store *s, const char *name);
+/* Owners in the replicated store have no accounts: numbers stand for their names. NULL: it is none
+ * of these. */
+unsigned ei_store_person(const char *name);
+const char *ei_store_person_name(unsigned number);
+
 /* Where a task finds it: a path of its machine, for names and patterns. The caller frees; NULL and
  * *e for other places. */
 char *ei_store_path(const struct ei_store *s, const char *name, struct ei_error *e);
@@ -34,6 +42,8 @@ char *ei_store_path(const struct ei_store *s, const char *name, struct ei_error 
 struct ei_store_file {
     char *name; /* owned; in the form of the pattern that found it */
     struct stat st;
+    struct ei_name_sums sums; /* in the replicated store; else zeros */
+    unsigned copies;
 };
 struct ei_store_files {
     struct ei_store_file *items; /* owned */
@@ -48,6 +58,15 @@ int ei_store_list(const struct ei_store *s, const char *name, bool deep, struct 
                   struct ei_error *e);
 
 int ei_store_read(const struct ei_store *s, const char *name, int *fd, struct ei_error *e);
+/* Only so many bytes from there on need to be in it. */
+int ei_store_read_part(const struct ei_store *s, const char *name, uint64_t at, uint64_t bytes,
+                       int *fd, struct ei_error *e);
+int ei_store_print(const struct ei_store *s, const char *name, int to, struct ei_error *e);
+int ei_store_copy_file(const struct ei_store *from, const char *source, const struct ei_store *to,
+                       const char *name, bool replace, struct ei_error *e);
+/* A file or directory with all that is in it; errors end it. */
+int ei_store_copy(const struct ei_store *from, const struct ei_store_file *file,
+                  const struct ei_store *to, const char *name, struct ei_error *e);
 /* The whole of `from`; the name appears when it is complete. EI_EXISTS unless `replace`. */
 int ei_store_write(const struct ei_store *s, const char *name, int from, bool replace,
                    struct ei_error *e);
@@ -77,6 +96,16 @@ int ei_store_space(const struct ei_store *s, const char *name, uint64_t *bytes, 
 int ei_store_remove(const struct ei_store *s, const char *name, struct ei_error *e);
 int ei_store_rmdir(const struct ei_store *s, const char *name, struct ei_error *e); /* if empty */
 int ei_store_rename(const struct ei_store *s, const char *from, const char *to, struct ei_error *e);
+
+/* ---- store_stage.c: for what needs plain files ---- */
+/* As ei_store_path; what matches in the replicated store is first copied into a directory *stage,
+ * which is made if it is NULL, below the shared one. */
+char *ei_stage_in(const struct ei_store *s, const char *name, char **stage, struct ei_error *e);
+/* Where a directory of this name, which must be new, is to be written; and then into the store with
+ * it. */
+char *ei_stage_for(const struct ei_store *s, const char *name, char **stage, struct ei_error *e);
+int ei_stage_out(const struct ei_store *s, const char *path, const char *name, struct ei_error *e);
+void ei_stage_remove(char *stage); /* frees it */
 
 /* Keeps a copy of a local file under its hash, for the machines of the cluster; *kept is where they
  * find it. Copies that nobody sent for a week go. */

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "duck/text_blocks.h"
+#include "model/shelf.h"
 #include "os/os.h"
 
 #include <errno.h>
@@ -91,11 +92,11 @@ static int list_patterns(struct ei_facts *f, struct ei_rows *out, struct ei_erro
     return rc;
 }
 
-static int add_file(struct ei_facts *f, const char *path, struct ei_error *e) {
+static int add_file(struct ei_facts *f, const char *path, bool of_store, struct ei_error *e) {
     struct stat st;
     if (f->file_count == FILES_MAX)
         return ei_fail(e, EI_LIMIT, "a table of more than %d files is too much", FILES_MAX);
-    if (f->call->may != NULL && f->call->may(f->call->data, path, e) != 0)
+    if (!of_store && f->call->may != NULL && f->call->may(f->call->data, path, e) != 0)
         return -1;
     if (stat(path, &st) != 0) {
         if (errno == ENOENT || errno == ENOTDIR)
@@ -117,6 +118,8 @@ static int add_file(struct ei_facts *f, const char *path, struct ei_error *e) {
     file->size = (uint64_t)st.st_size;
     file->mtime_ns = (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
     file->ctime_ns = (int64_t)st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec;
+    if (of_store) /* it never changes, but gets more links */
+        file->ctime_ns = file->mtime_ns;
     file->inode = st.st_ino;
     file->device = st.st_dev;
     file->compressed = ei_text_is_compressed(path);
@@ -124,7 +127,24 @@ static int add_file(struct ei_facts *f, const char *path, struct ei_error *e) {
     return 0;
 }
 
+static int add_stored(struct ei_facts *f, const char *pattern, struct ei_error *e) {
+    struct ei_buf paths = {0};
+    int rc = f->call->shelve(f->call->shelve_data, pattern, &paths, e);
+    f->path_cut = EI_SHELF_CUT;
+    for (size_t at = 0; rc == 0 && at < paths.len; at += strlen(paths.data + at) + 1)
+        rc = add_file(f, paths.data + at, true, e);
+    ei_buf_release(&paths);
+    return rc;
+}
+
 static int add_pattern(struct ei_facts *f, const char *pattern, struct ei_error *e) {
+    if (f->file_count > 0 && ei_is_shelved(f->files[0].path) != ei_is_store_uri(pattern))
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "%s: one list cannot have files of the store and others: read two tables, "
+                       "with UNION ALL",
+                       pattern);
+    if (ei_is_store_uri(pattern) && f->call->shelve != NULL)
+        return add_stored(f, pattern, e);
     if (strstr(pattern, "://") != NULL)
         return ei_fail(e, EI_UNSUPPORTED, "%s: tables on the network cannot be read yet", pattern);
     const char *plain = strncmp(pattern, "./", 2) == 0 ? pattern + 2 : pattern;
@@ -132,7 +152,7 @@ static int add_pattern(struct ei_facts *f, const char *pattern, struct ei_error 
     f->absolute = f->absolute || plain[0] == '/';
     f->path_cut = strlen(path) - strlen(plain);
     if (strpbrk(path, "*?[") == NULL) {
-        int rc = add_file(f, path, e);
+        int rc = add_file(f, path, false, e);
         free(path);
         return rc;
     }
@@ -146,7 +166,7 @@ static int add_pattern(struct ei_facts *f, const char *pattern, struct ei_error 
     if (rc == 0 && rows.row_count == 0)
         rc = ei_fail(e, EI_INPUT_MISSING, "no file matches %s", path);
     for (size_t i = 0; rc == 0 && i < rows.row_count; i++)
-        rc = add_file(f, ei_rows_at(&rows, i, 0), e);
+        rc = add_file(f, ei_rows_at(&rows, i, 0), false, e);
     ei_rows_release(&rows);
     free(path);
     return rc;

@@ -4,6 +4,7 @@
 #ifndef EIDER_DUCK_TABLE_FACTS_H
 #define EIDER_DUCK_TABLE_FACTS_H
 
+#include "base/buf.h"
 #include "base/error.h"
 #include "duck/api.h"
 #include "duck/memo.h"
@@ -27,6 +28,9 @@ struct ei_table_call {
     /* Asked of each file before it is looked at: -1 and *e refuse it. Or NULL. */
     int (*may)(void *data, const char *path, struct ei_error *e);
     void *data;
+    /* Paths of what matches hdfs://..., each with a NUL behind it (files/shelf.h). Or NULL. */
+    int (*shelve)(void *data, const char *pattern, struct ei_buf *paths, struct ei_error *e);
+    void *shelve_data;
 };
 
 /* A sentence for who uses the column, or with "" the table. */

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "duck/python.h"
 #include "executor/internal.h"
+#include "model/shelf.h"
 #include "os/filter.h"
 #include "os/os.h"
 #include "os/view.h"
@@ -88,6 +89,8 @@ int ei_owner_take(const Eider__V1__ExecutorOwner *m, bool has_view, char *const 
         rc = give(own[i], a, e);
     if (rc == 0)
         rc = has_view ? ei_view_close(&view, a, e) : check_way(m, a, e);
+    if (rc == 0 && m->shelf[0] != '\0') /* in her view: no way up from it leads anywhere else */
+        rc = ei_open_as(m->shelf, EI_SHELF_FD, e);
     if (rc == 0)
         rc = take_on(a, e);
     if (rc == 0) {

@@ -138,6 +138,9 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
         ei_cron_run(g, (const Eider__V1__RunSql *)m->body, m->request);
     else if (m->type == EI_MSG_REGISTER_REPLY)
         know_masters(g, (const Eider__V1__RegisterReply *)m->body);
+    else if (m->type == EI_MSG_BLOCK_ORDERS)
+        ei_query_host_store(g->queries, ((const Eider__V1__BlockOrders *)m->body)->key,
+                            ei_masters_now(&g->masters));
     else
         ei_query_host_hear(g->queries, m);
     (void)c;

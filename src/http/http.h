@@ -125,6 +125,10 @@ void ei_http_break(struct ei_http_request *r);
 void ei_http_on_abort(struct ei_http_request *r, void (*aborted)(void *), void *data);
 
 /* ---- client (blocking; for the command line and tests) ---- */
+void ei_http_put_escaped(struct ei_buf *b, const char *text); /* into a URL */
+/* Fills *e from an error body {"error":{"code","message"}}; always returns -1. */
+int ei_http_answer_error(const char *body, size_t len, int status, struct ei_error *e);
+
 struct ei_http_client;
 struct ei_http_target {
     const char *address; /* host:port */

@@ -1,5 +1,5 @@
 /* One HTTP/1.1 request from bytes. Strict: what two programs could read in two ways is an error.
- * Knows no sockets. Private to http/. */
+ * Knows no sockets. */
 #ifndef EIDER_HTTP_PARSE_H
 #define EIDER_HTTP_PARSE_H
 

@@ -12,6 +12,8 @@
 
 #define RESTORE_MARK 'R' /* first byte of a command: what follows is a whole snapshot */
 
+#define NAMES_FIRST "EINAMES1" /* a snapshot begins so where there is a store */
+
 /* Jobs that are in the leader's copy only: those from `first` to before `next` that it still has.
  */
 struct fleeting {
@@ -25,6 +27,7 @@ struct ei_journal {
     struct ei_state committed;
     struct ei_kv *kv;
     struct ei_archive archive;
+    struct ei_names names;
     struct ei_buf kv_command;
     bool leads;
     struct ei_state *ours; /* the leader's copy */
@@ -43,17 +46,23 @@ struct kv_call { /* a command whose sender waits */
     void *data;
 };
 
-int ei_journal_kv_submit(struct ei_journal *j, const struct ei_kv_command *command, ei_kv_done done,
-                         void *data, struct ei_error *e) {
+static int submit(struct ei_journal *j, const struct ei_buf *entry, ei_kv_done done, void *data,
+                  struct ei_error *e) {
     if (ei_consensus_has_room(j->consensus, e) != 0)
         return -1;
-    ei_buf_clear(&j->kv_command);
-    ei_kv_command_encode(command, &j->kv_command);
     struct kv_call *call = ei_malloc(sizeof *call);
     *call = (struct kv_call){done, data};
-    int rc = ei_consensus_propose(j->consensus, j->kv_command.data, j->kv_command.len, call, e);
+    int rc = ei_consensus_propose(j->consensus, entry->data, entry->len, call, e);
     if (rc != 0)
         free(call);
+    return rc;
+}
+
+int ei_journal_kv_submit(struct ei_journal *j, const struct ei_kv_command *command, ei_kv_done done,
+                         void *data, struct ei_error *e) {
+    ei_buf_clear(&j->kv_command);
+    ei_kv_command_encode(command, &j->kv_command);
+    int rc = submit(j, &j->kv_command, done, data, e);
     if (j->kv_command.capacity > 1 << 16)
         ei_buf_release(&j->kv_command);
     return rc;
@@ -82,6 +91,26 @@ static void set_kv(struct ei_journal *j, struct ei_kv *kv) {
 
 const struct ei_kv *ei_journal_kv(const struct ei_journal *j) {
     return j->kv;
+}
+
+/* ---- names of the store ---- */
+
+struct ei_names *ei_journal_names(struct ei_journal *j) {
+    return &j->names;
+}
+
+int ei_journal_names_submit(struct ei_journal *j, const struct ei_buf *entry, ei_kv_done done,
+                            void *data, struct ei_error *e) {
+    return submit(j, entry, done, data, e);
+}
+
+static void names_apply(struct ei_journal *j, struct kv_call *call, const void *bytes, size_t len) {
+    struct ei_error e = {0};
+    if (ei_names_apply(&j->names, bytes, len, &e) != 0 && e.code == EI_UNSUPPORTED)
+        j->o.failed(j->o.data, &e);
+    if (call != NULL)
+        call->done(call->data, NULL, &e);
+    free(call);
 }
 
 /* ---- jobs that are over ---- */
@@ -183,6 +212,10 @@ static void on_apply(void *data, void *proposal, const void *bytes, size_t len) 
         kv_apply(j, proposal, bytes, len);
         return;
     }
+    if (len > 0 && *(const char *)bytes == EI_NAMES_MARK) {
+        names_apply(j, proposal, bytes, len);
+        return;
+    }
     if (len > 0 && *(const char *)bytes == RESTORE_MARK) {
         apply_restore(j, proposal, (const char *)bytes + 1, len - 1);
         return;
@@ -210,12 +243,16 @@ static void on_unknown(void *data, void *proposal) {
         kv_unknown(proposal);
 }
 
-/* u64 length of the state | the state | jobs that are over | the keys. Those of earlier versions
- * are the state alone. */
+/* [NAMES_FIRST | the names] | u64 length of the state | the state | jobs that are over | the keys.
+ * Those of earlier versions are the state alone. */
 static bool on_snapshot(void *data, struct ei_buf *out, bool begin) {
     const struct ei_journal *j = data;
     if (!begin)
         return ei_kv_save(j->kv, out);
+    if (j->names.root != NULL) {
+        ei_buf_puts(out, NAMES_FIRST);
+        ei_names_encode(&j->names, out);
+    }
     size_t start = out->len;
     ei_put_int(out, 0, 8);
     ei_state_encode(&j->committed, out);
@@ -249,8 +286,7 @@ static int restore_rest(struct ei_journal *j, struct ei_reader *r, struct ei_err
     return 0;
 }
 
-static int on_restore(void *data, const void *bytes, size_t len, struct ei_error *e) {
-    struct ei_journal *j = data;
+static int restore_state(struct ei_journal *j, const void *bytes, size_t len, struct ei_error *e) {
     struct ei_state state;
     struct ei_reader r = {bytes, len, false};
     uint64_t first = len > 4 && memcmp(bytes, "EIST", 4) == 0 ? len : ei_get_int(&r, 8);
@@ -269,6 +305,22 @@ static int on_restore(void *data, const void *bytes, size_t len, struct ei_error
     return 0;
 }
 
+static int on_restore(void *data, const void *bytes, size_t len, struct ei_error *e) {
+    struct ei_journal *j = data;
+    size_t mark = strlen(NAMES_FIRST);
+    bool has_names = len > mark && memcmp(bytes, NAMES_FIRST, mark) == 0;
+    struct ei_reader r = {(const char *)bytes + (has_names ? mark : 0),
+                          len - (has_names ? mark : 0), false};
+    struct ei_names names = {0};
+    int rc = has_names && !ei_names_decode(&names, &r)
+                 ? ei_fail(e, EI_CORRUPT, "the snapshot's names of the store are damaged")
+                 : restore_state(j, r.at, r.left, e);
+    ei_names_release(rc == 0 ? &j->names : &names);
+    if (rc == 0)
+        j->names = names;
+    return rc;
+}
+
 int ei_journal_check(const void *bytes, size_t len, struct ei_error *e) {
     struct ei_journal trial = {.o = {.on_key = NULL}};
     ei_state_init(&trial.committed);
@@ -276,6 +328,7 @@ int ei_journal_check(const void *bytes, size_t len, struct ei_error *e) {
     ei_state_release(&trial.committed);
     ei_archive_release(&trial.archive);
     ei_kv_destroy(trial.kv);
+    ei_names_release(&trial.names);
     return rc;
 }
 
@@ -524,6 +577,7 @@ static void journal_free(struct ei_journal *j) {
     ei_archive_release(&j->archive);
     ei_state_release(&j->committed);
     ei_kv_destroy(j->kv);
+    ei_names_release(&j->names);
     ei_buf_release(&j->kv_command);
     ei_buf_release(&j->pending);
     free(j);

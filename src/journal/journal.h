@@ -24,6 +24,7 @@
 #include "base/error.h"
 #include "consensus/consensus.h"
 #include "kv/kv.h"
+#include "names/names.h"
 #include "state/archive.h"
 #include "state/state.h"
 
@@ -92,5 +93,11 @@ const struct ei_kv *ei_journal_kv(const struct ei_journal *j); /* until the next
  * called. */
 int ei_journal_kv_submit(struct ei_journal *j, const struct ei_kv_command *command, ei_kv_done done,
                          void *data, struct ei_error *e);
+
+/* The names of the store, likewise: an entry of names/names.h. `done` has no result, and *e says
+ * how it went. */
+struct ei_names *ei_journal_names(struct ei_journal *j);
+int ei_journal_names_submit(struct ei_journal *j, const struct ei_buf *entry, ei_kv_done done,
+                            void *data, struct ei_error *e);
 
 #endif

@@ -274,3 +274,25 @@ bool ei_file_is_written(int fd) {
     (void)fcntl(fd, F_SETLEASE, F_UNLCK);
     return false;
 }
+
+int ei_open_as(const char *directory, int fd, struct ei_error *e) {
+    int first = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int got = first >= 0 ? fcntl(first, F_DUPFD_CLOEXEC, fd) : -1, error = got >= 0 ? EBUSY : errno;
+    if (first >= 0)
+        (void)close(first);
+    if (got >= 0 && got != fd)
+        (void)close(got);
+    return got == fd
+               ? 0
+               : ei_fail_errno(e, EI_IO, error, "cannot open %s as descriptor %d", directory, fd);
+}
+
+int ei_write_all(int fd, const void *data, size_t len, struct ei_error *e) {
+    for (size_t done = 0; done < len;) {
+        ssize_t n = write(fd, (const char *)data + done, len - done);
+        if (n < 0 && errno != EINTR)
+            return ei_fail_errno(e, EI_IO, errno, "cannot write");
+        done += (size_t)EI_MAX(n, 0);
+    }
+    return 0;
+}

@@ -1,5 +1,6 @@
 os_lib = static_library('ei_os',
   'account.c',
+  'caller.c',
   'cgroup.c',
   'clock.c',
   'digest.c',

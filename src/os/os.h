@@ -22,6 +22,7 @@ void ei_time_text(int64_t unix_s, char out[EI_TIME_TEXT]); /* "2026-12-24 18:00:
 #define EI_READ_FILE_MAX (64u << 20)
 /* Whole file into *out (appended). Fails on files over max_bytes. */
 int ei_read_file(const char *path, size_t max_bytes, struct ei_buf *out, struct ei_error *e);
+int ei_write_all(int fd, const void *data, size_t len, struct ei_error *e);
 /* Writes `path` atomically: temporary file beside it, fsync, rename, fsync of the directory. */
 int ei_write_file_atomic(const char *path, mode_t mode, const void *data, size_t len,
                          struct ei_error *e);
@@ -42,7 +43,8 @@ bool ei_directory_has_mark(const char *directory, const char *text);
 int ei_rename_new(const char *from, const char *to);
 /* Each gets the other's name; `a` + ".old" must be free. -1 and errno. */
 int ei_rename_swap(const char *a, const char *b);
-char *ei_path_join(const char *a, const char *b); /* the caller frees */
+int ei_open_as(const char *directory, int fd, struct ei_error *e); /* under a number that is free */
+char *ei_path_join(const char *a, const char *b);                  /* the caller frees */
 /* Absolute form without touching the file system beyond getcwd; "." and ".." are resolved. */
 char *ei_path_absolute(const char *path, const char *cwd);
 /* What follows `directory` in the path, "" if it is that; NULL if it is elsewhere: /srv/payroll is
@@ -86,6 +88,7 @@ int ei_take_fds(int socket, char *what, int fds[EI_PASS_FDS_MAX], size_t *count,
 /* ---- this machine ---- */
 /* Equal for two processes that see the same disks and kernel: boot id and mount namespace. */
 const char *ei_host_id(void);
+bool ei_caller_is_own(const char *ip, int port, int server_port); /* of this account, or root */
 int ei_cpu_count(void);
 uint64_t ei_memory_total_bytes(void);     /* the smaller of RAM and the cgroup's limit */
 uint64_t ei_memory_available_bytes(void); /* without swapping, in the cgroup too; or the total */

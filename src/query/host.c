@@ -4,6 +4,7 @@
 #include "os/os.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 /* Results of an earlier life: nobody reads them. What it was writing goes, too. */
 static int empty_data_dir(const struct ei_query_host *h, struct ei_error *e) {
@@ -14,6 +15,24 @@ static int empty_data_dir(const struct ei_query_host *h, struct ei_error *e) {
         rc = ei_mkdirs(fetched, 0700, e);
     free(fetched);
     return rc;
+}
+
+static void open_shelf(struct ei_query_host *h, const char *pki_dir) {
+    char *directory = ei_path_join(h->data_dir, "shelf"), *ca = ei_path_join(pki_dir, "ca.crt");
+    struct ei_error e;
+    h->shelf = ei_shelf_create(directory, ca);
+    if (ei_shelf_know(h->shelf, "", "", &e) != 0 || ei_open_as(directory, EI_SHELF_FD, &e) != 0) {
+        ei_log(EI_LOG_WARN, "statements cannot read the replicated store: %s", e.text);
+        ei_shelf_destroy(h->shelf);
+        h->shelf = NULL;
+    }
+    free(directory);
+    free(ca);
+}
+
+void ei_query_host_store(struct ei_query_host *h, const char *key, const char *master) {
+    if (h->shelf != NULL)
+        (void)ei_shelf_know(h->shelf, key, master, NULL);
 }
 
 int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_options *o,
@@ -33,6 +52,8 @@ int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_op
     ei_own_find(&h->own, o->data_dir, o->pki_dir, o->tables_dir);
     if (empty_data_dir(h, e) != 0 || ei_host_duck_open(h, e) != 0)
         return -1;
+    if (o->pki_dir != NULL)
+        open_shelf(h, o->pki_dir);
     ei_graves_start(h);
     return 0;
 }
@@ -50,6 +71,9 @@ void ei_query_host_close(struct ei_query_host *h) {
     ei_map_release(&h->writes);
     ei_map_release(&h->jobs);
     ei_own_release(&h->own);
+    if (h->shelf != NULL)
+        (void)close(EI_SHELF_FD);
+    ei_shelf_destroy(h->shelf);
     free(h);
 }
 

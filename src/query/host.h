@@ -36,6 +36,8 @@ void ei_query_host_found(struct ei_query_host *h, const Eider__V1__RegisterReply
 void ei_query_host_lost(struct ei_query_host *h);
 /* What the master says of jobs. */
 void ei_query_host_hear(struct ei_query_host *h, const struct ei_message *m);
+void ei_query_host_store(struct ei_query_host *h, const char *key,
+                         const char *master); /* there is one */
 /* Learns ahead what the first statement needs. */
 void ei_query_host_warm(struct ei_query_host *h);
 

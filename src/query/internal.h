@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/map.h"
 #include "duck/engine.h"
+#include "files/shelf.h"
 #include "plan/plan.h"
 #include "query/host.h"
 #include "query/own.h"
@@ -37,6 +38,7 @@ struct ei_query_host { /* host.h */
     struct ei_tls *tls;
     const char *data_dir, *tables_dir;
     struct ei_own own;
+    struct ei_shelf *shelf; /* or NULL */
     struct ei_conn *master; /* NULL: there is none */
     bool registered;        /* it takes jobs */
     bool commits;           /* it knows jobs that end with a FileCommit */

@@ -53,6 +53,41 @@ static int check(const struct ei_rights *r, const Eider__V1__Split *files, struc
     return 0;
 }
 
+struct shelving {
+    const struct ei_prepare_input *in;
+    const struct ei_rights *rights;
+};
+
+static int add_path(void *paths, const char *path, struct ei_error *e) {
+    ei_buf_append(paths, path, strlen(path) + 1);
+    return 0;
+}
+
+/* The store has owners of its own, and the shelf is ours. */
+static int shelve(void *data, const char *pattern, struct ei_buf *paths, struct ei_error *e) {
+    const struct shelving *s = data;
+    const struct ei_asker *who = &s->in->who;
+    ei_rights_return(s->rights);
+    int rc = ei_shelf_find(s->in->host->shelf, who->user != NULL ? who->user : "",
+                           who->access == EI_ACCESS_ADMIN, pattern, add_path, paths, e);
+    ei_rights_take(s->rights);
+    return rc;
+}
+
+static void place_splits(struct ei_shelf *shelf, const struct ei_table_facts *facts) {
+    for (size_t i = 0; i < facts->split_count; i++) {
+        Eider__V1__Split *split = facts->splits[i];
+        char *holder =
+            split->n_slices > 0 && ei_is_shelved(split->slices[0]->path) && split->host[0] == '\0'
+                ? ei_shelf_holder(shelf, split->slices[0]->path, i)
+                : NULL;
+        if (holder != NULL && split->host != protobuf_c_empty_string)
+            free(split->host);
+        if (holder != NULL)
+            split->host = holder;
+    }
+}
+
 int ei_rights_load(const struct ei_prepare_input *in, bool hers, duckdb_connection *files,
                    const struct ei_table_call *call, uint32_t slots, struct ei_table_facts **out,
                    struct ei_error *e) {
@@ -64,9 +99,16 @@ int ei_rights_load(const struct ei_prepare_input *in, bool hers, duckdb_connecti
     if ((*files == NULL && ei_host_connect(h, files, e) != 0) ||
         ei_rights_find(h, hers ? in->user : NULL, &r, e) != 0)
         return -1;
+    struct shelving shelving = {in, &r};
+    struct ei_table_call whole = *call;
+    whole.shelve = h->shelf != NULL ? shelve : NULL;
+    whole.shelve_data = &shelving;
     ei_rights_take(&r);
-    int rc = bytes == 0 ? ei_table_facts_load(*files, call, slots, h->memo, out, e)
-                        : ei_table_facts_load_limited(*files, call, slots, &small, h->memo, out, e);
+    int rc = bytes == 0
+                 ? ei_table_facts_load(*files, &whole, slots, h->memo, out, e)
+                 : ei_table_facts_load_limited(*files, &whole, slots, &small, h->memo, out, e);
+    if (rc == 0)
+        place_splits(h->shelf, *out);
     if (rc == 0 && check(&r, (*out)->whole, e) != 0) {
         ei_table_facts_destroy(*out);
         *out = NULL;

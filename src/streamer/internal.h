@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "base/error.h"
+#include "os/os.h"
 #include "os/mapped.h"
 #include "records/records.h"
 #include "wire/messages.h"
@@ -62,7 +63,6 @@ int ei_run_writer_add(struct run_writer *w, uint32_t partition, const struct ei_
                       struct ei_error *e);
 int ei_run_writer_finish(struct run_writer *w, struct ei_error *e);
 void ei_run_writer_release(struct run_writer *w);
-int ei_write_all(int fd, const void *data, size_t n, struct ei_error *e);
 
 /* ---- collect.c ---- */
 struct collector {

@@ -7,20 +7,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-int ei_write_all(int fd, const void *data, size_t n, struct ei_error *e) {
-    const char *p = data;
-    while (n > 0) {
-        ssize_t done = write(fd, p, n);
-        if (done < 0 && errno == EINTR)
-            continue;
-        if (done < 0)
-            return ei_fail_errno(e, EI_IO, errno, "cannot write a task's output");
-        p += done;
-        n -= (size_t)done;
-    }
-    return 0;
-}
-
 static int put(struct run_writer *w, const void *data, size_t n, struct ei_error *e) {
     w->offset += n;
     return ei_write_all(w->fd, data, n, e);

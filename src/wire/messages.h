@@ -82,6 +82,8 @@ enum ei_role {
       EI_ROLE_MASTER | EI_ROLE_WORKER)                                                             \
     X(READ_STACKS_REPLY, 88, Eider__V1__ReadStacksReply, eider__v1__read_stacks_reply,             \
       EI_ROLE_WORKER | EI_ROLE_EXECUTOR)                                                           \
+    X(BLOCK_ORDERS, 110, Eider__V1__BlockOrders, eider__v1__block_orders, EI_ROLE_MASTER)          \
+    X(BLOCK_REPORT, 111, Eider__V1__BlockReport, eider__v1__block_report, EI_ROLE_WORKER)          \
     X(NOTE_DEEDS, 100, Eider__V1__NoteDeeds, eider__v1__note_deeds,                                \
       EI_ROLE_GATEWAY | EI_ROLE_MASTER)                                                            \
     X(RUNNER_SETUP, 90, Eider__V1__RunnerSetup, eider__v1__runner_setup, EI_ROLE_WORKER)           \

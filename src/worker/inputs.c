@@ -145,11 +145,13 @@ void ei_worker_inputs_find(struct worker *w, struct attempt *a) {
             find_one(w, a, in, source->outputs[k]);
         }
     }
+    ei_worker_shelve(w, a);
     if (--a->inputs_pending == 0)
         ei_worker_inputs_settled(w, a);
 }
 
 void ei_worker_inputs_release(struct worker *w, struct attempt *a) {
+    ei_worker_unshelve(a);
     for (size_t i = 0; i < a->input_count; i++) {
         struct input *in = &a->inputs[i];
         if (in->fetch) {

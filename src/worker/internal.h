@@ -93,6 +93,7 @@ struct attempt {
     Eider__V1__Split *split;   /* owned, may be NULL */
     struct input *inputs;      /* owned */
     size_t input_count, inputs_pending;
+    struct shelving *shelving;    /* files of the store that it reads; or NULL */
     struct ei_error *input_error; /* owned; of the first lost input, NULL = all are there */
     int64_t assigned_us, started_us, stop_by_us;
     uint64_t fetch_us;
@@ -308,6 +309,8 @@ struct worker {
     uint64_t tasks_done, tasks_failed; /* ever */
     size_t serving;
     struct disk disk;
+    struct blocks *blocks; /* NULL until the cluster has a store, as is */
+    char *shelf_dir;
     bool looks_at_programs; /* stacks.c */
     bool stopping;
     uv_signal_t sigterm, sigint, sigchld;
@@ -516,6 +519,14 @@ void ei_worker_runners_release(struct worker *w);
 void ei_worker_runner_ask_stop(struct worker *w, struct attempt *a);
 void ei_worker_runner_freed(struct worker *w, struct attempt *a); /* its program has ended */
 char *ei_worker_log_path(const struct worker *w, struct task_id id);
+
+/* blocks.h */
+void ei_worker_block_orders(struct worker *w, const Eider__V1__BlockOrders *m);
+void ei_worker_blocks_routes(struct worker *w);
+void ei_worker_blocks_stop(struct worker *w);
+void ei_worker_blocks_release(struct worker *w);
+void ei_worker_shelve(struct worker *w, struct attempt *a); /* may add to a->inputs_pending */
+void ei_worker_unshelve(struct attempt *a);
 
 /* stacks.c */
 void ei_worker_read_stacks(struct worker *w, struct ei_conn *c, const struct ei_message *m);

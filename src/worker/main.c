@@ -353,6 +353,7 @@ static void worker_release(struct worker *w) {
     ei_worker_peers_close(w);
     ei_worker_fetched_release(w);
     ei_worker_places_stop(w);
+    ei_worker_blocks_stop(w);
     if (w->server)
         ei_server_close(w->server);
     uv_walk(&w->loop, close_handle, w);
@@ -360,6 +361,7 @@ static void worker_release(struct worker *w) {
     while (uv_run(&w->loop, UV_RUN_NOWAIT) != 0 && ei_now_us() < deadline)
         usleep(1000); /* work threads may still be deleting */
     ei_pool_release(w);
+    ei_worker_blocks_release(w);
     ei_worker_places_release(w);
     if (w->executor_dir)
         ei_remove_tree(w->executor_dir, NULL);

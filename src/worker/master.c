@@ -283,6 +283,9 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
     case EI_MSG_READ_STACKS:
         ei_worker_read_stacks(w, c, m);
         break;
+    case EI_MSG_BLOCK_ORDERS:
+        ei_worker_block_orders(w, (const Eider__V1__BlockOrders *)m->body);
+        break;
     case EI_MSG_FORGET_JOBS:
         ei_worker_forget_jobs(w, (const Eider__V1__ForgetJobs *)m->body);
         break;

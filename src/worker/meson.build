@@ -1,5 +1,5 @@
 worker_lib = static_library('ei_worker',
-  'attempts.c', 'disk.c',
+  'attempts.c', 'blocks.c', 'blocks_serve.c', 'blocks_tasks.c', 'disk.c',
   'executor.c', 'idle.c',
   'fetch.c',
   'inputs.c',
@@ -19,6 +19,6 @@ worker_lib = static_library('ei_worker',
   'stacks.c',
   'task_dir.c',
   include_directories: inc,
-  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, uv_dep])
+  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, files_dep, uv_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: inc,
-  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, uv_dep])
+  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, files_dep, uv_dep])

@@ -51,6 +51,7 @@ int ei_worker_http_create(struct worker *w, struct ei_error *e) {
     if (ei_http_server_create(&w->http, NULL, 0, w, w->tickets, e) != 0)
         return -1;
     ei_http_server_set_self(w->http, &self);
+    ei_worker_blocks_routes(w);
     return 0;
 }
 

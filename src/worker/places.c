@@ -213,6 +213,8 @@ static size_t list_open(const struct worker *w, const struct executor *x, struct
     size_t hers = s->count;
     put(s, ei_strdup(w->tables_dir));
     list_tables(s);
+    if (w->shelf_dir != NULL)
+        put(s, ei_strdup(w->shelf_dir));
     list_foreign(w, s);
     list_ruled(x->sight, '+', s);
     return hers;
@@ -257,6 +259,8 @@ void ei_worker_send_owner(struct executor *x, ei_reply_fn fn) {
     m.open = open.items;
     m.n_open = open.count;
     m.tables_group = w->tables_group;
+    if (w->shelf_dir != NULL)
+        m.shelf = w->shelf_dir;
     ei_conn_call(x->conn, &m.base, EI_WORKER_EXECUTOR_START_MS, fn, x);
     release(&closed);
     release(&open);

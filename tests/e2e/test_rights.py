@@ -97,7 +97,9 @@ ROUTES = {
         "POST /v1/nodes/:name/cordon": ADMIN, "POST /v1/nodes/:name/drain": ADMIN, "POST /v1/nodes/:name/resume": ADMIN,
         "POST /v1/nodes/:name/remove": ADMIN, "GET /v1/jobs": READ, "POST /v1/jobs": SUBMIT,
         "GET /v1/jobs/:id": READ + "/nnny", "GET /v1/jobs/:id/why": READ + "/nnny",
-        "GET /v1/jobs/:id/tasks": READ + "/nnny",
+        "GET /v1/jobs/:id/tasks": READ + "/nnny", "GET /v1/jobs/:id/stacks": "nnny",
+        "GET /v1/store": READ, "POST /v1/store": ADMIN, "POST /v1/store/check": ADMIN, "POST /v1/store/balance": ADMIN,
+        "POST /v1/store/permit": SUBMIT, "GET /v1/files": READ, "POST /v1/files": SUBMIT, "GET /v1/store/files": ADMIN,
         "GET /v1/reasons": READ, "POST /v1/jobs/:id/retry": "nnny", "POST /v1/jobs/:id/cancel": "nnny",
         "GET /v1/tables": READ, "GET /v1/masters": READ, "POST /v1/masters/:name/remove": ADMIN,
         "POST /v1/masters/:name/promote": ADMIN, "POST /v1/masters/:name/transfer": ADMIN, "GET /v1/client": READ,
@@ -136,7 +138,7 @@ JOB_OF = {"result": "result", "log": "over", "retry": "over", "cancel": "goes", 
 def routes():
     for title, paths in rest_docs.TABLES:
         server = "Gateway" if title == "Gateway" else "Master"
-        for path in paths:
+        for path in paths if title != "Worker" else ():  # no person's token counts there: test_store.py
             for method, pattern, *_ in rest_docs.ROUTE.findall(text(path)):
                 yield server, f"{method} {pattern}"
 
@@ -241,7 +243,10 @@ COMMANDS = {
     "kv list": (READ, "/"), "kv delete": (SUBMIT, "/{person}"), "kv txn": (SUBMIT, "{{}}"), "kv push": (SUBMIT, "/q v"),
     "table list": (READ, ""), "report": (READ, ""), "doctor": (READ, ""), "alert list": (READ, ""),
     "alert create": (ADMIN, "node_lost"), "alert notify": (ADMIN, "exec:true"), "alert silence": (ADMIN, "x"),
-    "alert remove": (ADMIN, "x"),
+    "alert remove": (ADMIN, "x"), "job export": (READ, ""), "job stacks": ("nnny", "{runs}"),
+    "job profile": ("nnny", "{over}"), "store create": (ADMIN, ""), "store report": (READ, ""),
+    "store check": HERE, "store balance": HERE, "store webhdfs": HERE,  # test_store.py has a store
+    "join": HERE, "leave": HERE, "config check": HERE, "config show": HERE, "config apply": HERE,
 }
 
 

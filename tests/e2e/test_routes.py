@@ -17,6 +17,7 @@ import rest_docs  # noqa: E402
 
 CLUSTER = None
 LEVELS = ("public", "read", "submit", "admin")
+SIGNED = ("/v1/join", "/v1/store/files")  # they want something else than a token
 TOKENS = {}  # level -> token, once they are in the cluster's list
 BAD_BODIES = (b"{", b"[]", b"null", b"\"x\"", b"17", b"\xff\xfe\x00", b"{\"a\":" * 2000, b"[" * 4000, b"{} {}x",
               b"{\"no such member\":1}", b"{\"name\":{}}", b"{\"name\":\"\\u0000\",\"sql\":[]}", b"{\"tasks\":-1}",
@@ -59,7 +60,7 @@ class Route:
 
 def routes():
     found = []
-    for title, path in ((title, path) for title, paths in rest_docs.TABLES for path in paths):
+    for title, path in ((title, path) for title, paths in rest_docs.TABLES for path in paths if title != "Worker"):
         source = text(os.path.join(ROOT, path))
         some = [Route("Gateway" if title == "Gateway" else "Master", r) for r in rest_docs.ROUTE.findall(source)]
         named = len(re.findall(r'"/[^"]*", EI_ACCESS_\w+,', source))
@@ -132,12 +133,12 @@ def test_every_token_at_every_route():
                     assert status == 200, (route, token, status)
                     continue
                 if route.access == 0:  # who joins shows a token of another kind, in the body
-                    assert status == 401 if route.path == "/v1/join" else status in (200, 404), (route, token, status)
+                    assert status == 401 if route.path in SIGNED else status in (200, 404), (route, token, status)
                     continue
                 assert status == 401 and headers["WWW-Authenticate"] == "Bearer", (route, token, status, answer)
                 check_error(route, status, answer)
             for level, token in right.items():
-                if route.path in ("/v1/jobs", "/v1/join") and route.method == "POST":
+                if route.path in SIGNED or (route.path, route.method) == ("/v1/jobs", "POST"):
                     continue  # a job of no tasks; its bodies are tested below
                 status, answer, _ = ask(connection, route.method, route.path, token)
                 allowed = LEVELS.index(level) >= route.access

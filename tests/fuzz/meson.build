@@ -10,6 +10,7 @@ fuzz_targets = {
   'block': [exchange_dep],
   'frame': [wire_dep],
   'kv': [kv_dep],
+  'names': [names_dep],
   'records': [records_dep],
   'http': [http_dep],
   'zk': [zk_dep],

@@ -25,6 +25,7 @@ unit_tests = {
   'settings': [state_dep],
   'rights': [rights_dep],
   'kv': [kv_dep],
+  'names': [names_dep],
   'zk': [zk_dep],
   'tickets': [http_dep],
   'alerts': [alert_dep],

@@ -2,45 +2,19 @@
 #include "base/mem.h"
 #include "gateway/spark/internal.h"
 #include "http/http.h"
+#include "os/os.h"
 
-#include <arpa/inet.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #define PRINTED "Bearer user." /* what `eider user add` prints: user.TOKEN.FINGERPRINT@... */
 
-/* Does the line of /proc/net/tcp tell of this socket, as one of our account, or of root? */
-static bool is_ours(const char *line, const char *ip, unsigned port, unsigned server) {
-    char from[33], to[33];
-    unsigned local, remote, state, uid;
-    size_t n = strlen(ip);
-    return sscanf(line, "%*s %32[0-9A-F]:%4x %32[0-9A-F]:%4x %2x %*x:%*x %*x:%*x %*x %u", from,
-                  &local, to, &remote, &state, &uid) == 6 &&
-           strlen(from) >= n && strcmp(from + strlen(from) - n, ip) == 0 && local == port &&
-           remote == server && state == 1 && (uid == geteuid() || uid == 0);
-}
-
 bool ei_spark_is_own(const struct ei_stream *s, int server) {
-    static const char *const LISTS[] = {"/proc/net/tcp", "/proc/net/tcp6"};
-    char ip[EI_IP_MAX], line[512], shown[9];
-    struct in_addr address;
+    char ip[EI_IP_MAX];
     int port = 0;
-    bool known = false;
     ei_stream_remote(s, ip, &port);
-    if (ei_stream_is_tls(s) || inet_pton(AF_INET, ip, &address) != 1)
-        return false;
-    (void)snprintf(shown, sizeof shown, "%08X", address.s_addr);
-    for (size_t i = 0; i < EI_ARRAY_LEN(LISTS) && !known; i++) {
-        FILE *f = fopen(LISTS[i], "re");
-        while (f != NULL && !known && fgets(line, sizeof line, f) != NULL)
-            known = is_ours(line, shown, (unsigned)port, (unsigned)server);
-        if (f != NULL)
-            (void)fclose(f);
-    }
-    return known;
+    return !ei_stream_is_tls(s) && ei_caller_is_own(ip, port, server);
 }
 
 int ei_spark_admit(struct ei_http_server *people, bool own, const char *ticket,

@@ -22,6 +22,7 @@ static const struct {
     int64_t for_ms;
 } BUILTIN[] = {
     {"certificate-ends", "certificate_left < 7d", 600000},
+    {"blocks-at-risk", "blocks_at_risk > 0", 120000},
     {"cron-failed", "cron_failed", 0},
     {"disk-low", "disk_free < 10%", 120000},
     {"leader-changes", "leader_changes > 5", 0},

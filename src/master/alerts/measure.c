@@ -1,3 +1,4 @@
+#include "master/store/store.h"
 #include "master/alerts/internal.h"
 
 #include "base/mem.h"
@@ -102,6 +103,8 @@ size_t ei_alert_measure(const struct ei_master *m, enum ei_alert_measure what,
         put_cron(m, &l);
     if (what == EI_ALERT_CERTIFICATE_LEFT)
         put_certificates(m, &l);
+    if (what == EI_ALERT_BLOCKS_AT_RISK)
+        put(&l, "the store", (double)m->store->at_risk, 1);
     *out = l.items;
     return l.count;
 }

@@ -21,6 +21,7 @@
     X(people)       /* who may do what; new machines that join */                                  \
     X(queues)       /* queues and users: shares and limits */                                      \
     X(cron)         /* statements that run at their times */                                       \
+    X(store)        /* replicated files: their names, where their blocks are, repairs */           \
     X(alerts)       /* who is told when something is not well */                                   \
     X(metrics)      /* what Prometheus is told */                                                  \
     X(series)       /* the main figures of the last month, for the web page */                     \

@@ -106,6 +106,11 @@ struct ei_peer *ei_node_draining(const struct ei_master *m, uint64_t node) {
     return order != NULL && order->number[EI_NODE_STATE] == EI_NODE_DRAINING ? p : NULL;
 }
 
+bool ei_node_leaves(const struct ei_master *m, const char *name) {
+    const struct ei_state_setting *order = order_of(m, name);
+    return order != NULL && order->number[EI_NODE_STATE] >= EI_NODE_DRAINING;
+}
+
 /* ---- REST ---- */
 
 /* awaited: since a new master leads it has not come back, but may. */

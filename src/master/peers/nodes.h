@@ -9,6 +9,7 @@ void ei_nodes_closed(const struct ei_master *m, struct ei_buf *b);
 const char *ei_node_state_name(const struct ei_master *m, const struct ei_peer *p);
 /* The worker, if it is being drained. */
 struct ei_peer *ei_node_draining(const struct ei_master *m, uint64_t node);
+bool ei_node_leaves(const struct ei_master *m, const char *name); /* it is being drained, or was */
 void ei_node_drained(struct ei_master *m, const char *name); /* nothing on it is needed any more */
 
 #endif

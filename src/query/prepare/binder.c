@@ -690,7 +690,7 @@ void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env) {
 
 static void make_absolute(struct json_object *holder, const char *key, const char *directory) {
     const char *path = ei_tree_str(holder, key);
-    char *absolute = ei_path_absolute(path, directory);
+    char *absolute = ei_is_store_uri(path) ? ei_strdup(path) : ei_path_absolute(path, directory);
     json_object_object_add(holder, key, json_object_new_string(absolute));
     free(absolute);
 }

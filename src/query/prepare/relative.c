@@ -85,7 +85,9 @@ void ei_argument_absolute(struct json_object *argument, const char *directory) {
     const char *path = ei_tree_is_ref(argument)                      ? ei_tree_ref_part(argument, 0)
                        : json_object_is_type(text, json_type_string) ? json_object_get_string(text)
                                                                      : NULL;
-    char *absolute = path != NULL ? ei_path_absolute(path, directory) : NULL;
+    char *absolute = path == NULL            ? NULL
+                     : ei_is_store_uri(path) ? ei_strdup(path)
+                                             : ei_path_absolute(path, directory);
     if (ei_tree_is_ref(argument))
         json_object_array_put_idx(ei_tree_get(argument, "column_names"), 0,
                                   json_object_new_string(absolute));
@@ -97,6 +99,7 @@ void ei_argument_absolute(struct json_object *argument, const char *directory) {
 }
 
 struct paths {
+    const char *stored;             /* one of the replicated store, or NULL */
     size_t below, beside, absolute; /* the user's directory; of ../x the whole path is shown */
 };
 
@@ -106,7 +109,9 @@ static bool count(void *data, struct json_object *node) {
     if (!ei_tree_is(node, "class", "CONSTANT") || !json_object_is_type(value, json_type_string))
         return true;
     const char *path = json_object_get_string(value);
-    if (path[0] == '/')
+    if (ei_is_store_uri(path))
+        p->stored = path;
+    else if (path[0] == '/')
         p->absolute++;
     else if (path[0] == '.')
         p->beside++;
@@ -171,7 +176,7 @@ int ei_relative_expand(struct ei_binder *b, struct json_object *node, bool *chan
     struct json_object *first = ei_tree_at(ei_tree_get(function, "children"), 0);
     const char *directory = ei_binder_input(b)->directory;
     size_t reader = find(ei_tree_str(function, "function_name"));
-    struct paths paths = {0, 0, 0};
+    struct paths paths = {0};
     *changed |= ei_relative_home(b, node);
     if (reader == EI_ARRAY_LEN(READERS) || first == NULL || directory == NULL ||
         ei_tree_ref_parts(first) > 1) /* a column, which DuckDB refuses */
@@ -179,6 +184,12 @@ int ei_relative_expand(struct ei_binder *b, struct json_object *node, bool *chan
     if (put_text(b, first, e) != 0)
         return -1;
     ei_tree_walk(first, count, &paths);
+    if (paths.stored != NULL)
+        return ei_fail(
+            e, EI_UNSUPPORTED,
+            "%s: %s cannot read the replicated store; read_csv, read_json, read_parquet, "
+            "read_lines and read_access_log can",
+            paths.stored, READERS[reader].name);
     if (paths.below + paths.beside == 0)
         return 0;
     ei_argument_absolute(first, directory);

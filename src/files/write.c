@@ -1,0 +1,152 @@
+/* Bytes go to each worker that the masters name. One that fails is dropped; the masters take the
+ * files if enough of the others have signed that all is on their disks. */
+#include "base/hash.h"
+#include "base/mem.h"
+#include "files/files.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define FILES_MAX 2000
+#define BYTES_MAX (256u << 20) /* then the next files go to other workers */
+#define AGAIN_US INT64_C(30000000)
+#define PAUSE_US 100000
+
+ssize_t ei_files_from_fd(void *fd, char *to, size_t room, struct ei_error *e) {
+    ssize_t n;
+    while ((n = read(*(int *)fd, to, room)) < 0 && errno == EINTR)
+        continue;
+    return n >= 0 ? n : ei_fail_errno(e, EI_IO, errno, "cannot read");
+}
+
+void ei_upload_release(struct ei_upload *u) {
+    json_object_put(u->permit);
+    json_object_put(u->changes);
+    ei_buf_release(&u->names);
+    ei_buf_release(&u->piece);
+    *u = (struct ei_upload){u->files, u->copies};
+}
+
+bool ei_upload_is_full(const struct ei_upload *u) {
+    return u->changes != NULL &&
+           (json_object_array_length(u->changes) >= FILES_MAX || u->bytes >= BYTES_MAX);
+}
+
+/* While no master leads. Neither a permit nor a commit does harm when it is asked for twice. */
+static int ask(struct ei_upload *u, const char *path, const char *body, struct json_object **out,
+               struct ei_error *e) {
+    int64_t until_us = ei_now_us() + AGAIN_US;
+    int rc;
+    while ((rc = u->files->ask(u->files->data, path, body, out, e)) != 0 &&
+           ei_now_us() < until_us &&
+           (e->code == EI_UNREACHABLE || e->code == EI_NOT_LEADER || e->code == EI_TIMEOUT))
+        (void)usleep(PAUSE_US);
+    return rc;
+}
+
+/* To all that are left; `receipts` gets their answers. */
+static int send_all(struct ei_upload *u, const char *method, const char *path,
+                    const struct ei_buf *body, struct json_object *receipts, struct ei_error *e) {
+    struct json_object *workers = json_object_object_get(u->permit, "workers");
+    int64_t left = 0;
+    for (size_t i = 0; i < json_object_array_length(workers); i++) {
+        struct json_object *worker = json_object_array_get_idx(workers, i);
+        struct ei_buf answer = {0};
+        if ((u->dropped >> i & 1) != 0)
+            continue;
+        if (ei_files_request(u->files, ei_files_text(worker, "address"), method, path, body->data,
+                             body->len, &answer, &u->why) != 0) {
+            (void)ei_wrap(&u->why, "%s", ei_files_text(worker, "name"));
+            u->dropped |= 1u << i;
+        } else if (left++, receipts != NULL && answer.len > 0) {
+            json_object_object_add(receipts, ei_files_text(worker, "name"),
+                                   json_object_new_string(answer.data));
+        }
+        ei_buf_release(&answer);
+    }
+    if (left >= ei_files_int(u->permit, "least"))
+        return 0;
+    return ei_fail(e, u->why.code == EI_NO_SPACE ? EI_NO_SPACE : EI_IO,
+                   "nothing was stored, because too few workers took it; try again (%s)",
+                   u->why.text);
+}
+
+static int send_piece(struct ei_upload *u, struct ei_block *b, struct ei_error *e) {
+    char *body = ei_asprintf("{\"copies\":%u}", u->copies);
+    int rc = u->permit == NULL ? ask(u, "/v1/store/permit", body, &u->permit, e) : 0;
+    free(body);
+    if (rc != 0)
+        return -1;
+    const char *permit = ei_files_text(u->permit, "permit");
+    if (b->bytes == 0)
+        b->id = strtoull(permit, NULL, 16) + u->blocks++;
+    char *path = ei_asprintf("/v1/blocks/%016" PRIx64 "?at=%u&permit=%s", b->id, b->bytes, permit);
+    rc = send_all(u, "PUT", path, &u->piece, NULL, e);
+    b->crc = ei_crc32c(b->crc, u->piece.data, u->piece.len);
+    b->bytes += (uint32_t)u->piece.len;
+    u->bytes += u->piece.len;
+    free(path);
+    return rc;
+}
+
+void ei_upload_change(struct ei_upload *u, struct json_object *change) {
+    u->changes = u->changes != NULL ? u->changes : json_object_new_array();
+    json_object_array_add(u->changes, change);
+}
+
+int ei_upload_add(struct ei_upload *u, struct json_object *change, ei_files_source source,
+                  void *data, struct ei_error *e) {
+    struct ei_block b = {0};
+    struct ei_buf names = {0};
+    int64_t count = 0;
+    int rc = 0;
+    for (ssize_t n = 1; rc == 0 && n > 0;) {
+        char name[EI_BLOCK_NAME];
+        ei_buf_clear(&u->piece);
+        char *piece = ei_buf_reserve(&u->piece, EI_PIECE_BYTES);
+        while (u->piece.len < EI_PIECE_BYTES &&
+               (n = source(data, piece + u->piece.len, EI_PIECE_BYTES - u->piece.len, e)) > 0)
+            u->piece.len += (size_t)n;
+        rc = n < 0 ? -1 : u->piece.len > 0 ? send_piece(u, &b, e) : 0;
+        if (b.bytes == EI_BLOCK_BYTES_MAX || (n == 0 && b.bytes > 0)) {
+            ei_block_name(&b, name);
+            ei_buf_printf(&names, "%s\n", name);
+            count++;
+            b = (struct ei_block){0};
+        }
+    }
+    if (rc == 0) {
+        json_object_object_add(change, "blocks", json_object_new_int64(count));
+        json_object_object_add(change, "copies", json_object_new_int64(u->copies));
+        ei_upload_change(u, json_object_get(change));
+        ei_buf_append(&u->names, names.data, names.len);
+    }
+    json_object_put(change);
+    ei_buf_release(&names);
+    return rc;
+}
+
+int ei_upload_commit(struct ei_upload *u, struct ei_error *e) {
+    struct json_object *body = json_object_new_object(), *answer = NULL;
+    int rc = 0;
+    if (u->names.len > 0) {
+        struct json_object *receipts = json_object_new_object();
+        char *path = ei_asprintf("/v1/blocks?permit=%s", ei_files_text(u->permit, "permit"));
+        rc = send_all(u, "POST", path, &u->names, receipts, e);
+        json_object_object_add(body, "receipts", receipts);
+        json_object_object_add(body, "permit",
+                               json_object_get(json_object_object_get(u->permit, "permit")));
+        json_object_object_add(body, "blocks", json_object_new_string(u->names.data));
+        free(path);
+    }
+    json_object_object_add(body, "changes", json_object_get(u->changes));
+    if (rc == 0 && u->changes != NULL)
+        rc = ask(u, "/v1/files", json_object_to_json_string_ext(body, JSON_C_TO_STRING_PLAIN),
+                 &answer, e);
+    json_object_put(answer);
+    json_object_put(body);
+    ei_upload_release(u);
+    return rc;
+}

@@ -1,0 +1,104 @@
+#include "base/mem.h"
+#include "master/store/store.h"
+#include "os/os.h"
+
+#include <stdlib.h>
+
+#define PATIENCE_MS 60000 /* most workers that go come back within it */
+#define STEP_EVERY_US 20000
+#define TRASH_EVERY_US INT64_C(600000000)
+
+static const struct ei_http_route table[] = {
+    {"GET", "/v1/store", EI_ACCESS_READ, 0, ei_rest_store,
+     "The replicated store: whether it was made, blocks that are missing, at risk or owed a copy, "
+     "and what each worker holds."},
+    {"POST", "/v1/store", EI_ACCESS_ADMIN, 1024, ei_rest_store_create, "Makes the store."},
+    {"POST", "/v1/store/check", EI_ACCESS_ADMIN, 1024, ei_rest_store_order,
+     "All workers read all of their blocks now.", true},
+    {"POST", "/v1/store/balance", EI_ACCESS_ADMIN, 1024, ei_rest_store_order,
+     "Copies that are owed are made now, without waiting for workers that have gone.", true},
+    {"POST", "/v1/store/permit", EI_ACCESS_SUBMIT, 1024, ei_rest_store_permit,
+     "Workers to write {\"copies\":N} to, and the permit that they ask for.", true},
+    {"GET", "/v1/files", EI_ACCESS_READ, 0, ei_rest_files,
+     "What matches ?path= in the store; ?exact=1: it is no pattern; ?inside=1, ?deep=1: what is in "
+     "it, below it; "
+     "?blocks=1: with blocks and their holders. With \"next\" in the answer there is more: "
+     "?after=NEXT"},
+    {"GET", "/v1/store/files", EI_ACCESS_PUBLIC, 0, ei_rest_files_signed,
+     "The same for workers and gateways, which sign with the store's key."},
+    {"POST", "/v1/files", EI_ACCESS_SUBMIT, 16u << 20, ei_rest_files_change,
+     "Changes names: {\"changes\":[{\"change\":\"mkdir\",\"path\":\"/a\"}]}; also put, append, "
+     "remove, rename, chmod, chown, "
+     "times, copies, quota."},
+};
+
+static const struct ei_master_message messages[] = {{EI_MSG_BLOCK_REPORT, ei_store_on_report}};
+
+static void open_part(struct ei_master *m) {
+    uint64_t patience_ms = ei_env_number("EIDER_STORE_PATIENCE_MS");
+    m->store = ei_calloc(1, sizeof *m->store);
+    m->store->patience_us = (int64_t)(patience_ms > 0 ? patience_ms : PATIENCE_MS) * 1000;
+    m->store->places.rng.state = ei_random_u64();
+}
+
+static void lead(struct ei_master *m) {
+    ei_store_names(m)->on_freed = ei_store_freed;
+    ei_store_names(m)->data = m;
+    m->store->patient_us = ei_now_us() + m->store->patience_us;
+}
+
+static void look(struct ei_master *m, int64_t now_us) {
+    if (ei_store_names(m)->root == NULL)
+        return;
+    ei_store_repair(m, now_us);
+    if (now_us >= m->store->trash_us) {
+        m->store->trash_us = now_us + TRASH_EVERY_US;
+        ei_store_empty_trash(m);
+    }
+}
+
+static int64_t turn(struct ei_master *m, int64_t now_us) {
+    struct ei_store_part *s = m->store;
+    if (s->passing && now_us >= s->step_us) {
+        s->step_us = now_us + STEP_EVERY_US;
+        ei_store_repair(m, now_us);
+    }
+    return s->passing ? s->step_us : INT64_MAX;
+}
+
+static void peer_up(struct ei_session *l, const Eider__V1__Register *r) {
+    ei_store_node_away(l->master, l->peer);
+    ei_store_tell(l->master, l->peer, false);
+}
+
+static void peer_away(struct ei_master *m, struct ei_peer *p) {
+    ei_store_node_away(m, p);
+}
+
+static void release(struct ei_master *m) {
+    struct ei_store_part *s = m->store;
+    for (size_t i = 0; i < s->places.count; i++) {
+        free(s->nodes[i].name);
+        free(s->nodes[i].directory);
+    }
+    for (size_t i = 0; i < s->blocks.count; i++)
+        free(s->blocks.entries[i].value);
+    ei_map_release(&s->blocks);
+    free(s->nodes);
+    free(s->views);
+    free(s);
+}
+
+const struct ei_part ei_part_store = {.routes = table,
+                                      .route_count = EI_ARRAY_LEN(table),
+                                      .messages = messages,
+                                      .message_count = EI_ARRAY_LEN(messages),
+                                      .open = open_part,
+                                      .lead = lead,
+                                      .look = look,
+                                      .turn = turn,
+                                      .release = release,
+                                      .peer_up = peer_up,
+                                      .peer_renewed = peer_away,
+                                      .peer_lost = peer_away,
+                                      .peer_removed = peer_away};
