@@ -1,5 +1,6 @@
 /* `eider mapreduce` */
 #include "cli/mapreduce.h"
+#include "cli/store.h"
 #include "cli/program.h"
 #include "cli/throw_away.h"
 
@@ -110,17 +111,21 @@ static int read_plugin(struct ei_cli *c, struct ei_mapreduce *m, const struct ei
     return 0;
 }
 
+static char *place_of(const char *name) {
+    return strstr(name, "://") != NULL ? ei_strdup(name) : ei_path_absolute(name, NULL);
+}
+
 static int read_paths(struct ei_cli *c, struct ei_mapreduce *m) {
     size_t at = 0;
     for (const char *p; (p = ei_cli_each(c, "input", &at)) != NULL;)
-        ei_mapreduce_add_input(m, ei_path_absolute(p, NULL));
+        ei_mapreduce_add_input(m, place_of(p));
     for (int i = 0; i < c->argc; i++) /* of a pattern that the shell has replaced */
-        ei_mapreduce_add_input(m, ei_path_absolute(c->argv[i], NULL));
+        ei_mapreduce_add_input(m, place_of(c->argv[i]));
     if (m->input_count == 0 || ei_cli_get(c, "output") == NULL)
         return ei_cli_usage(
             "'eider mapreduce' needs --input and --output: `eider mapreduce --input "
             "'logs/*.gz' --map ./m.py --reduce ./r.py --output out`");
-    m->output = ei_path_absolute(ei_cli_get(c, "output"), NULL);
+    m->output = place_of(ei_cli_get(c, "output"));
     return strcmp(m->output, "/") == 0 ? ei_cli_usage("--output cannot be /") : 0;
 }
 
@@ -202,6 +207,35 @@ static int run(struct ei_cli *c, struct ei_mapreduce *m, const struct ei_cluster
     return code;
 }
 
+/* Names like hdfs:///logs become paths, as those of `hadoop jar` do. */
+static int run_with_store(struct ei_cli *c, struct ei_mapreduce *m,
+                          const struct ei_cluster_address *a, struct json_object *order,
+                          struct ei_error *e) {
+    const char *output = ei_cli_get(c, "output");
+    struct ei_store s = {0};
+    char *stage = NULL;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i <= m->input_count; i++) {
+        char **name = i < m->input_count ? &m->inputs[i] : &m->output;
+        if (**name == '/' || (s.root == NULL && (rc = ei_store_open(&s, a, e)) != 0))
+            continue;
+        char *path = (i < m->input_count ? ei_stage_in : ei_stage_for)(&s, *name, &stage, e);
+        rc = path != NULL ? 0 : -1;
+        free(*name);
+        *name = path;
+    }
+    if (rc == 0 && stage != NULL && ei_cli_get(c, "detach") != NULL)
+        rc = ei_fail(
+            e, EI_USAGE,
+            "a job over the replicated store needs its command to the end: leave --detach out");
+    int code = rc == 0 ? run(c, m, a, json_object_get(order), e) : -1;
+    if (code == 0 && ei_store_is_uri(output))
+        code = ei_stage_out(&s, m->output, output, e);
+    ei_stage_remove(stage);
+    ei_store_release(&s);
+    return code;
+}
+
 /* Without a cluster, one for this job. */
 static int find_cluster(const struct ei_cli *c, struct ei_cluster_address *a, char **throw_away,
                         struct ei_error *e) {
@@ -231,7 +265,7 @@ int ei_cmd_mapreduce(struct ei_cli *c) {
     m.whole_order =
         ei_cli_get(c, "sort") != NULL && m.map == NULL && ei_cli_get(c, "partition-by") == NULL;
     if (code == 0)
-        code = run(c, &m, &a, json_object_get(order), &e);
+        code = run_with_store(c, &m, &a, order, &e);
     json_object_put(order);
     ei_mapreduce_release(&m);
     ei_cluster_address_release(&a);

@@ -90,7 +90,7 @@ def test_it_watches_the_cluster():
         assert {"worker-1", "worker-2"} <= names, names
         wait_until(lambda: ask("query", query="eider:cores_busy:ratio")["result"], 30, "a rule records")
         wait_until(lambda: not {a["labels"]["alertname"] for a in ask("alerts")["alerts"]} &
-                   {"EiderNoLeader", "EiderProcessDown", "EiderNodeLost"}, 10, "what was pending before the first scrape ends")
+                   {"EiderNoLeader", "EiderProcessDown", "EiderNodeLost"}, 10, "nothing is pending any more")
 
 
 def test_alertmanager_hears_of_a_frozen_worker():

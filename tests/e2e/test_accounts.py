@@ -110,7 +110,7 @@ def test_status_says_who_runs_as_whom():
     rows("anna", "SELECT 1")
 
     def known():  # workers tell once a second what became of their executors
-        lines = [line.split() for line in CLUSTER.cli("status").stdout.splitlines()]
+        lines = [line[:10] for line in harness.parse_csv(CLUSTER.cli("status", "-o", "csv").stdout)]
         return lines if any(line[0] == "executor" and line[-2] == PEOPLE["anna"] for line in lines) else None
     lines = harness.wait_until(known, 5, "her executor is known")
     assert {line[0]: line[-1] for line in lines if line[0] in ("master", "worker", "gateway")} == dict.fromkeys(

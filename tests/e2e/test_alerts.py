@@ -97,7 +97,7 @@ def test_bad_input():
         assert 'no alert "none"' in alert(verb, "none", code=4)
         alert(verb, code=2)
     assert set(alerts()) == {"certificate-ends", "cron-failed", "disk-low", "leader-changes", "master-lost",
-                             "memory-low", "node-lost", "queue-starved"}
+                             "memory-low", "node-lost", "queue-starved", "blocks-at-risk"}
 
 
 def test_from_pending_to_resolved():

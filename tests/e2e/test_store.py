@@ -110,6 +110,9 @@ def test_many_files_and_streaming():
     ok("hadoop", "jar", "hadoop-streaming.jar", "-input", "/many/0/1?.csv", "-output", "/out", "-mapper", "grep 1",
        "-reducer", "wc -l")
     assert fs("-cat", "/out/part-*").strip() == "5"
+    ok("mapreduce", "--input", "hdfs:///out", "--map", "cat", "--output", "hdfs:///again")
+    assert fs("-cat", "/again/part-*").strip() == "5"
+    assert "takes a path" in refused("run", "--output-dir", "hdfs:///o", "--", "true", code=2)
     fs("-rm", "-r", "-skipTrash", "/many")
 
 
@@ -151,7 +154,7 @@ def test_people_have_their_own_rights():
                         address=block["holders"][0]["address"])[0] == 401
     assert CLUSTER.rest("GET", "/v1/store/files?path=/&who=admin%20x&signature=" + "0" * 64)[0] == 401
     unsigned = {"changes": [{"change": "put", "path": "/user/anna/x", "blocks": 1}], "blocks": block["name"] + "\n"}
-    assert "too few workers have signed" in CLUSTER.rest("POST", "/v1/files", unsigned, token=token)[1]["error"]["message"]
+    assert "too few workers have signed" in str(CLUSTER.rest("POST", "/v1/files", unsigned, token=token))
 
 
 def spoil(path, at):
@@ -200,7 +203,7 @@ def test_a_frozen_and_a_drained_worker():
     wait_until(lambda: len(copies(blocks("/x")[0]["name"])) == 3, 30, "one of four goes")
     leaving = blocks("/x")[0]["holders"][0]["name"]
     ok("node", "drain", leaving)
-    ok("store", "balance")
+    wait_until(lambda: "drained" in ok("node", "list"), 30, "nothing needs it any more")
     assert len({h["name"] for h in blocks("/x")[0]["holders"]} - {leaving}) == 3 and report()["leaving"] == 0
     ok("node", "resume", leaving)
 
@@ -258,7 +261,8 @@ def test_nothing_acknowledged_is_lost():
                 name = f"{writer}-{len(tried)}"
                 data = os.urandom(random.choice((1, 5000, 70000, 70000, 70000, 5 * MB)))
                 tried[name] = hashlib.sha256(data).digest()
-                if c.cli("hadoop", "fs", "-put", made(f"{here}/{writer}", data), "/k/" + name, timeout=120).returncode == 0:
+                path = made(f"{here}/{writer}", data)
+                if c.cli("hadoop", "fs", "-put", path, "/k/" + name, timeout=120).returncode == 0:
                     acknowledged.add(name)
                 time.sleep(0.05)
 

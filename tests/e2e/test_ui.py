@@ -195,6 +195,22 @@ def test_a_program_and_its_log():
         browser.shows(CLUSTER.rest("GET", f"/v1/jobs/{job}/why")[1]["text"])
 
 
+def test_timeline_profile_and_store():
+    job = CLUSTER.cli("submit", "--array", "0-1", "--", "sh", "-c", "sleep {}000").stdout.strip()
+    with page(f"/jobs/{job}") as browser:
+        browser.until("document.querySelectorAll('.timeline rect').length === 1")
+        button(browser, "Watch its tasks for 3 seconds")
+        browser.until("document.querySelector('.flames')?.textContent.includes('sleep: ')", 30)
+        CLUSTER.cli("job", "cancel", job)
+        browser.do("location.hash = '#/store'")
+        browser.shows("eider store create")
+        assert CLUSTER.cli("store", "create").returncode == 0
+        assert CLUSTER.cli("hadoop", "fs", "-mkdir", "-p", "/ä b/inner").returncode == 0
+        browser.shows("ä b/")
+        browser.do("document.querySelector('a[href*=\"%20b\"]').click()")
+        browser.shows("inner/")
+
+
 def test_nodes_and_alerts():
     with page("/nodes") as browser:
         browser.press("/")

@@ -41,7 +41,8 @@ def test_with_a_running_job():
             assert "0.1.0" not in call(root, "eider", "version") + call(root, "eider", "status")
             call(root, "touch", "/srv/go")
             call(root, "eider", "job", "wait", job)
-            assert call(root, "eider", "logs", job) == "done\n" and call(root, "eider", "kv", "get", "/k").strip() == "v"
+            assert call(root, "eider", "logs", job) == "done\n"
+            assert call(root, "eider", "kv", "get", "/k").strip() == "v"
             assert call(root, "eider", "sql", "-o", "csv", "SELECT count(*) AS n FROM t") == "n\n1000\n"
             assert call(root, "eider", "node", "list").count("alive") == 2
             assert call(root, "eider", "run", "--label", "old", "--", "echo", "here") == "here\n"

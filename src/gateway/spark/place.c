@@ -100,6 +100,8 @@ int ei_spark_place_begin(struct ei_session *s, const char *directory, const stru
     char *path = whole(d->path, directory);
     if (is_model(d))
         rc = check_target(path, d->replaces, e);
+    if (rc == 0 && strstr(d->path, "://") != NULL)
+        rc = ei_fail(e, EI_UNSUPPORTED, "%s: only paths can be written to", d->path);
     if (rc == 0)
         make_parents(path);
     if (rc == 0 && d->staged != NULL) {

@@ -121,6 +121,8 @@ static const char *state_name(const struct ei_master *m, const struct ei_peer *p
         return "disconnected";
     if (p == NULL || p->state == EI_PEER_LOST)
         return "lost";
+    if (order != NULL && order->number[EI_NODE_STATE] == EI_NODE_DRAINED && p->keeps_blocks)
+        return ordered[EI_NODE_DRAINING];
     if (order != NULL && order->number[EI_NODE_STATE] > EI_NODE_OPEN &&
         order->number[EI_NODE_STATE] <= EI_NODE_DRAINED)
         return ordered[order->number[EI_NODE_STATE]];

@@ -60,6 +60,7 @@ struct ei_peer {
     /* workers only */
     bool low_disk, low_memory; /* it says: no new work */
     char *bad_disk;            /* owned; the same, and why; NULL = it can be written */
+    bool keeps_blocks;         /* that the store needs: it is not drained yet */
     bool closed;               /* the scheduler gives it none */
     char **labels;
     size_t label_count;

@@ -22,7 +22,7 @@ static const struct ei_http_route table[] = {
      "Why the job waits, failed or is slow: sentences, and of each reason its code, the cause, and "
      "what to do (remedy).",
      .may = EI_MAY_READ, .thing = EI_THING_JOB},
-    {"GET", "/v1/jobs/:id/stacks", EI_ACCESS_READ, 0, ei_rest_job_stacks,
+    {"GET", "/v1/jobs/:id/stacks", EI_ACCESS_SUBMIT, 0, ei_rest_job_stacks,
      "What its running tasks do now, on 16 workers at most: of each its frames, the outermost "
      "first.",
      .may = EI_MAY_CHANGE, .thing = EI_THING_JOB},

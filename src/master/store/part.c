@@ -72,7 +72,8 @@ static void peer_up(struct ei_session *l, const Eider__V1__Register *r) {
 }
 
 static void peer_away(struct ei_master *m, struct ei_peer *p) {
-    ei_store_node_away(m, p);
+    if (m->store != NULL) /* peers are removed last */
+        ei_store_node_away(m, p);
 }
 
 static void release(struct ei_master *m) {
@@ -87,6 +88,7 @@ static void release(struct ei_master *m) {
     free(s->nodes);
     free(s->views);
     free(s);
+    m->store = NULL;
 }
 
 const struct ei_part ei_part_store = {.routes = table,

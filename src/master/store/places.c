@@ -197,6 +197,7 @@ void ei_store_on_report(struct ei_session *l, const struct ei_message *msg) {
     }
     struct ei_store_node *n = &s->nodes[i];
     n->peer = l->peer;
+    n->peer->keeps_blocks = n->peer->keeps_blocks || r->n_have > 0;
     n->told_all = n->told_all || r->whole;
     n->bytes = r->bytes;
     n->unchecked = r->unchecked;
@@ -316,11 +317,28 @@ static bool begin_pass(struct ei_store_part *s, int64_t now_us) {
     return true;
 }
 
+/* Between passes: what alerts and lists of nodes say of the store. */
+static void count(struct ei_master *m, int64_t now_us) {
+    struct ei_store_part *s = m->store;
+    if (s->counted || now_us < s->count_us)
+        return;
+    struct ei_store_health h = ei_store_health(m);
+    s->at_risk = h.at_risk + h.missing;
+    s->count_us = now_us + (int64_t)h.blocks * COUNT_US_A_BLOCK;
+    s->counted = true;
+    for (size_t i = 0; i < s->places.count; i++)
+        if (s->nodes[i].peer != NULL)
+            s->nodes[i].peer->keeps_blocks =
+                s->nodes[i].blocks > 0 && (!s->views[i].leaving || h.leaving > 0);
+}
+
 void ei_store_repair(struct ei_master *m, int64_t now_us) {
     struct ei_store_part *s = m->store;
     if (ei_store_is_starting(m))
         return;
     ei_store_view(m);
+    if (!s->passing)
+        count(m, now_us);
     if (!s->passing && !begin_pass(s, now_us))
         return;
     struct orders *all = ei_calloc(s->places.count + 1, sizeof *all);
@@ -336,11 +354,7 @@ void ei_store_repair(struct ei_master *m, int64_t now_us) {
         free(all[i].m.remove);
     }
     s->passing = s->at < s->blocks.count;
-    if (!s->passing && now_us >= s->count_us) {
-        struct ei_store_health h = ei_store_health(m);
-        s->at_risk = h.at_risk + h.missing;
-        s->count_us = now_us + (int64_t)h.blocks * COUNT_US_A_BLOCK;
-    }
+    s->counted = false;
     ei_arena_release(&memory);
     free(all);
 }

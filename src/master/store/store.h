@@ -30,6 +30,7 @@ struct ei_store_part {
     struct ei_map blocks; /* id -> struct ei_store_block */
     size_t at;            /* of blocks: the next that is looked at */
     bool again, passing;  /* another pass over all is needed; one is under way */
+    bool counted;         /* since the last one */
     uint64_t layout;      /* a sum of the views that the last one began with */
     uint64_t at_risk;     /* or missing, at the end of the last one */
     int64_t patient_us, patience_us, trash_us, pass_us, step_us, count_us, made_us;

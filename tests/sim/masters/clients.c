@@ -354,6 +354,9 @@ void ei_query_host_found(struct ei_query_host *h, const Eider__V1__RegisterReply
 void ei_cron_run(struct ei_gateway *g, const Eider__V1__RunSql *m, uint64_t request) {
     (void)g, (void)m, (void)request;
 }
+void ei_query_host_store(struct ei_query_host *h, const char *key, const char *master) {
+}
+
 void ei_query_host_warm(struct ei_query_host *h) {
     (void)h;
 }

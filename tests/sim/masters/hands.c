@@ -425,6 +425,10 @@ void ei_worker_disk_report(const struct worker *w, Eider__V1__Heartbeat *m,
 uint64_t ei_worker_oom_kills(void) {
     return 0;
 }
+void ei_worker_read_stacks(struct worker *w, struct ei_conn *c, const struct ei_message *m) {
+}
+void ei_worker_block_orders(struct worker *w, const Eider__V1__BlockOrders *m) {
+}
 void ei_worker_read_log(struct worker *w, struct ei_conn *c, const struct ei_message *msg) {
     (void)w, (void)c, (void)msg;
 }
