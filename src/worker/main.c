@@ -383,8 +383,10 @@ static void worker_release(struct worker *w) {
     free(w->disk.bad);
     if (w->lock_fd >= 0)
         close(w->lock_fd);
-    uv_loop_close(&w->loop);
-    free(w);
+    static struct worker *volatile in_use; /* by work threads that a slow disk holds */
+    in_use = w;
+    if (uv_loop_close(&in_use->loop) == 0)
+        free(w);
 }
 
 static void on_started(uv_timer_t *timer) {

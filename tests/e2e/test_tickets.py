@@ -39,7 +39,7 @@ def core_limit(pid):
 
 def files_below(directory):
     for place, _, names in os.walk(directory):
-        for name in names:
+        for name in set(names) - {"gateway.socket"}:
             with open(os.path.join(place, name), "rb") as f:
                 yield os.path.join(place, name), f.read()
 

@@ -427,6 +427,8 @@ uint64_t ei_worker_oom_kills(void) {
 }
 void ei_worker_read_stacks(struct worker *w, struct ei_conn *c, const struct ei_message *m) {
 }
+void ei_worker_blocks_routes(struct worker *w) {
+}
 void ei_worker_block_orders(struct worker *w, const Eider__V1__BlockOrders *m) {
 }
 void ei_worker_read_log(struct worker *w, struct ei_conn *c, const struct ei_message *msg) {
