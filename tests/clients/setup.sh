@@ -19,9 +19,12 @@ as_root=""
 [ -e /usr/share/zookeeper/bin/zkCli.sh ] ||
     RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive $as_root apt-get install -y --no-install-recommends zookeeper \
         >/dev/null 2>&1 || echo "clients: Debian's zookeeper cannot be installed" >&2
-# Prometheus, promtool and Alertmanager, unpacked here: nothing of the packages is started.
-for package in prometheus prometheus-alertmanager; do
-    [ -x "$build/prometheus/usr/bin/$package" ] ||
-        (cd "$build" && apt-get -q download "$package" >/dev/null 2>&1 && dpkg -x "$package"_*.deb prometheus &&
-            rm -f "$package"_*.deb) || echo "clients: Debian's $package cannot be had" >&2
-done
+# Prometheus and promtool, unpacked here: nothing of the package is started.
+if [ ! -x "$build/prometheus/usr/bin/promtool" ]; then
+    (cd "$build" && apt-get -q download prometheus >/dev/null 2>&1 && dpkg -x prometheus_*.deb prometheus &&
+        rm -f prometheus_*.deb) || echo "clients: Debian's prometheus cannot be had" >&2
+fi
+# Alertmanager wants its templates where the package puts them.
+[ -x /usr/bin/prometheus-alertmanager ] ||
+    RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive $as_root apt-get install -y --no-install-recommends \
+        prometheus-alertmanager >/dev/null 2>&1 || echo "clients: Debian's prometheus-alertmanager cannot be installed" >&2

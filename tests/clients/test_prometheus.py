@@ -94,10 +94,10 @@ def test_it_watches_the_cluster():
 
 
 def test_alertmanager_hears_of_a_frozen_worker():
-    home, address = temporary(), f"127.0.0.1:{free_port()}"
+    home, address = temporary(), f"127.0.0.2:{free_port()}"
     with open(os.path.join(home, "am.yml"), "w", encoding="utf-8") as f:
         f.write("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
-    manager = subprocess.Popen([os.path.join(PROGRAMS, "prometheus-alertmanager"), "--config.file=am.yml",
+    manager = subprocess.Popen(["prometheus-alertmanager", "--config.file=am.yml",
                                 "--storage.path=.", f"--web.listen-address={address}", "--cluster.listen-address="],
                                cwd=home, stderr=subprocess.DEVNULL)
 
@@ -109,7 +109,7 @@ def test_alertmanager_hears_of_a_frozen_worker():
     os.kill(pid, signal.SIGSTOP)
     try:
         with prometheus(f"alerting: {{alertmanagers: [{{static_configs: [{{targets: ['{address}']}}]}}]}}\n"):
-            assert wait_until(heard, 120, "Alertmanager has the alert")[0]["annotations"]["remedy"]
+            assert wait_until(heard, 60, "Alertmanager has the alert")[0]["annotations"]["remedy"]
     finally:
         os.kill(pid, signal.SIGCONT)
         manager.terminate()

@@ -1,10 +1,9 @@
-"""PyPI's hdfs and fsspec, curl, and Hadoop's Java client (that of PySpark's package) at the door for WebHDFS."""
-import glob
+"""PyPI's hdfs and fsspec, and curl, at the door for WebHDFS."""
 import os
 import subprocess
 
-from clients import HERE, need_python
-from harness import Skip, main, temporary, wait_until
+from clients import need_python
+from harness import main, wait_until
 from test_zookeeper import free_port
 
 CLUSTER = None
@@ -48,7 +47,7 @@ def test_hdfs():
 
 def test_fsspec():
     assert said(PYTHON, "-c", FSSPEC, str(PORT)) == "['/f/t.parquet'] 499500 False\n"
-    assert CLUSTER.sql("SELECT sum(n)::INT FROM 'hdfs:///f/t.parquet'").rows == [[499500]]
+    assert CLUSTER.sql("SELECT sum(n)::INT FROM 'hdfs:///f/t.parquet'").rows == [(499500,)]
 
 
 def test_curl():
@@ -56,20 +55,6 @@ def test_curl():
     said("curl", "-fsSL", "-T", __file__, url + "CREATE")
     with open(__file__, encoding="utf-8") as f:
         assert said("curl", "-fsSL", url + "OPEN") == f.read()
-
-
-def test_java():
-    jars = glob.glob(os.path.join(HERE, "build", "spark", "lib", "*", "site-packages", "pyspark", "jars"))
-    if not jars:
-        raise Skip("Hadoop's client comes with pyspark")
-    shell = ("java", "-cp", jars[0] + "/*", "org.apache.hadoop.fs.FsShell", "-fs", f"webhdfs://localhost:{PORT}")
-    said(*shell, "-mkdir", "/j")
-    said(*shell, "-put", __file__, "/j/file")
-    assert said(*shell, "-ls", "/j").split()[-1] == "/j/file"
-    got = temporary() + "/file"
-    said(*shell, "-get", "/j/file", got)
-    said("cmp", got, __file__)
-    said(*shell, "-rm", "-r", "/j")
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ OLD = os.path.join(PACKAGES, "old")
 
 def old_packages():
     if not glob.glob(f"{OLD}/build-packages/*.deb"):
-        os.makedirs(OLD, exist_ok=True)
+        os.makedirs(f"{OLD}/build-packages", exist_ok=True)
         subprocess.run(f"git -C '{ROOT}' archive {RELEASE} | tar x && rm -rf third_party && "
                        f"ln -s '{ROOT}/third_party' third_party && make deb", shell=True, cwd=OLD, check=True,
                        stdout=subprocess.DEVNULL)
