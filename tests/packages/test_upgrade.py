@@ -34,7 +34,7 @@ def test_with_a_running_job():
             wait_until(lambda: "running" in call(root, "eider", "job", "list"), 20, "it runs")
             install(root, "eider", "eider-libduckdb")
             said = call(root, "eider", "version")
-            assert "eider 0.2" in said and "0.1.0" in said and "worker-2" in said, said
+            assert "eider 0.2" in said and "master is old: it runs 0.1.0" in said, said
             assert call(root, "eider", "sql", "-o", "csv", "SELECT count(*) AS n FROM t") == "n\n1000\n"
             call(root, "eider", "down")
             call(root, "eider", "up")
