@@ -44,10 +44,10 @@ def test_looks_change_no_answer():
 
 def test_processes_of_a_program():
     number = ok("submit", "--", "sh", "-c", "sleep 60; true").strip()
-    frames = wait_until(lambda: next((s for s in stacks(number) if s[:2] == ["sh", "sleep"]), None), 20, "it sleeps")
-    assert frames[-1].startswith("(waits"), frames
+    frames = wait_until(lambda: next((s for s in stacks(number) if s[-1].startswith("(waits")
+                                      and s[:2] == ["sh", "sleep"]), None), 20, "it sleeps")
     if shutil.which("eu-stack"):
-        assert any("nanosleep" in frame for frame in stacks(number)[0][2:-1]), stacks(number)
+        assert any("nanosleep" in frame for frame in frames[2:-1]), frames
     ok("job", "cancel", number)
 
 

@@ -427,7 +427,7 @@ static void test_lines_of_other_lengths(void **state) {
                    (const char *const[]){"odd.csv, line 3", "3 fields", NULL});
     write_text("odd.csv", "id,name\n1,Ida\n  \n3,Uwe\n");
     assert_refused("'odd.csv'", "SELECT 1",
-                   (const char *const[]){"odd.csv, line 3", "1 field", NULL});
+                   (const char *const[]){"odd.csv, line 3", "nothing but spaces", NULL});
     write_late("odd.csv", "id,name\n", "1,Ida\n", "2\n");
     assert_refused("'odd.csv'", "SELECT max(name) FROM t",
                    (const char *const[]){"odd.csv, line 20582", "1 field instead of 2", NULL});

@@ -480,8 +480,9 @@ static void check_access(const struct ei_http_route *routes, size_t count) {
             (void)snprintf(path, sizeof path, "%.*sapp.js", (int)(star - r->pattern), r->pattern);
         else
             (void)snprintf(path, sizeof path, "%s", r->pattern);
-        bool joins = strcmp(r->pattern, "/v1/join") == 0; /* has tokens of its own */
-        bool here = strcmp(r->pattern, "/metrics") == 0;  /* everybody on this machine may see it */
+        bool joins = strcmp(r->pattern, "/v1/join") == 0 || /* both have tokens of their own */
+                     strcmp(r->pattern, "/v1/store/files") == 0;
+        bool here = strcmp(r->pattern, "/metrics") == 0; /* everybody on this machine may see it */
         bool gateway = strstr(r->pattern, "/log") != NULL && id != NULL; /* has it: none is here */
         bool open = here || (r->access == EI_ACCESS_PUBLIC && !joins);
         assert_int_equal(rest(r->method, path, NULL, &body), open ? 200 : 401);
