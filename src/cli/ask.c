@@ -2,6 +2,7 @@
 #include "cli/order.h"
 
 #include "base/mem.h"
+#include "files/files.h"
 #include "os/os.h"
 
 #include <ctype.h>
@@ -10,13 +11,11 @@
 #include <string.h>
 
 const char *ei_cli_text(struct json_object *o, const char *key) {
-    struct json_object *v = NULL;
-    return json_object_object_get_ex(o, key, &v) && v != NULL ? json_object_get_string(v) : "";
+    return ei_files_text(o, key);
 }
 
 int64_t ei_cli_int(struct json_object *o, const char *key) {
-    struct json_object *v = NULL;
-    return json_object_object_get_ex(o, key, &v) ? json_object_get_int64(v) : 0;
+    return ei_files_int(o, key);
 }
 
 void ei_cli_print_json(struct json_object *o) {

@@ -1,10 +1,9 @@
 #include "cli/replicated.h"
 
 #include "base/mem.h"
+#include "http/token_list.h"
 
 #include <stdlib.h>
-
-#define FOUNDER "local" /* the user of `eider up`, whose files bear the name of her account */
 
 static int ask(void *data, const char *path, const char *body, struct json_object **out,
                struct ei_error *e) {
@@ -33,7 +32,8 @@ int ei_replicated_open(const struct ei_cluster_address *a, struct ei_replicated 
         ei_cluster_address_copy(a, &r->address);
         r->files = (struct ei_files){r->address.ca, ask, r};
         r->upload = (struct ei_upload){&r->files, EI_COPIES_USUAL};
-        r->user = ei_strdup(strcmp(user, FOUNDER) == 0 ? self.name : user);
+        /* Files of who ran `eider up` bear the name of her account. */
+        r->user = ei_strdup(strcmp(user, EI_TOKEN_FOUNDER) == 0 ? self.name : user);
     }
     json_object_put(answer);
     return 0;
