@@ -15,6 +15,8 @@
 
 /* What it said and did as the leader is void: it begins anew, on the same ports. */
 void ei_master_begin_anew(struct ei_master *m, const char *why) {
+    if (m->stopping) /* its ports are gone, and nobody wants it back */
+        return;
     ei_log(EI_LOG_WARN, "%s: this master begins anew", why);
     ei_alerts_quit(m);
     ei_rpc_flush(&m->loop); /* its vote for the next leader: of two masters both are needed */
@@ -51,14 +53,21 @@ struct anew {
     char *why;
 };
 
+static void on_closed(uv_handle_t *timer) {
+    struct anew *a = timer->data;
+    free(a->why);
+    free(a);
+}
+
 static void on_anew(uv_timer_t *timer) {
     const struct anew *a = timer->data;
     ei_master_begin_anew(a->master, a->why);
+    uv_close((uv_handle_t *)timer, on_closed);
 }
 
 void ei_master_begin_anew_soon(struct ei_master *m, const char *why) {
     m->void_now = true;
-    struct anew *a = ei_calloc(1, sizeof *a); /* lives as long as the process */
+    struct anew *a = ei_calloc(1, sizeof *a);
     *a = (struct anew){.master = m, .why = ei_strdup(why)};
     (void)uv_timer_init(&m->loop, &a->timer);
     a->timer.data = a;

@@ -281,6 +281,17 @@ def test_backup_and_restore():
         assert after > before, "the number of a job was given out twice"
 
 
+def test_a_master_that_is_stopped_behind_a_restore_stays_away():
+    """It would begin anew a moment later."""
+    with Cluster(workers=1) as cluster:
+        backup, pid = os.path.join(cluster.home, "backup"), cluster.pids("master")[0]
+        assert cluster.cli("admin", "backup", backup).returncode == 0
+        assert cluster.cli("admin", "restore", backup).returncode == 0
+        os.kill(pid, signal.SIGTERM)
+        wait_until(lambda: not alive(pid), 10, "it ends")
+        wait_until(lambda: cluster.cli("sql", "SELECT 1").returncode == 0, 30, "the next one leads")
+
+
 def test_full_disk():
     """The leader hands over when its disk is nearly full, says so, and is taken for what it is."""
     if os.geteuid() != 0:
