@@ -231,6 +231,7 @@ static int start(const struct ei_cli *c, const char *host) {
     static const char *const NAMES[][2] = {{"cores", "cores-per-worker"},
                                            {"memory", "memory-per-worker"},
                                            {"port", "port"},
+                                           {"gateway-port", "gateway-port"},
                                            {"spark-port", "spark-port"}};
     struct ei_cli *up = ei_calloc(1, sizeof *up);
     *up =

@@ -24,6 +24,7 @@ enum setting_kind {
     SETTING_SIZE,
     SETTING_DURATION,
     SETTING_PERCENT,
+    SETTING_PORT,
     SETTING_PORTS,
     SETTING_SPARK
 };
@@ -45,6 +46,7 @@ static const struct setting SETTINGS[] = {
     {"reconnect-grace", "--master-arg", "reconnect-grace-ms", SETTING_DURATION},
     {"zookeeper-port", "--master-arg", "zookeeper-port", SETTING_PORTS},
     {"zookeeper-tls-port", "--master-arg", "zookeeper-tls-port", SETTING_PORTS},
+    {"gateway-port", "--gateway-port", NULL, SETTING_PORT},
     {"spark-port", "--spark-port", NULL, SETTING_SPARK},
 };
 
@@ -98,7 +100,7 @@ static int add_ports(const struct ei_cli *c, struct ei_local_options *o, struct 
 static int add_setting(const struct ei_cli *c, struct ei_local_options *o, struct argument_list *l,
                        const struct setting *s) {
     const char *text = ei_cli_get(c, s->option);
-    if (s->kind == SETTING_SPARK) {
+    if (s->kind == SETTING_SPARK || (s->kind == SETTING_PORT && text != NULL)) {
         long port;
         return ei_cli_number(c, s->option, 0, 65535, EI_CLI_SPARK_PORT, &port) != 0
                    ? 2

@@ -22,6 +22,7 @@ static const struct ei_cli_option UP_OPTIONS[] = {
      "exchange files of each worker, e.g. 50GB (default: 90% of what the "
      "disk has)"},
     {"port", 0, "P", "port of the master's RPC and REST (default: any free one)"},
+    {"gateway-port", 0, "P", "port of the gateway, for SQL (default: any free one)"},
     {"ui-port", 0, "P", "port of the web page (default: any free one)"},
     {"label", 0, "LIST", "labels of the workers, or worker-2:ssd of one of them"},
     {"resource", 0, "LIST", "named resources of each worker: gpu=2,license=0.5; or worker-1:gpu=2"},
@@ -63,7 +64,8 @@ static const struct ei_cli_option INIT_OPTIONS[] = {
     SERVICE_OPTION,
     {"address", 0, "HOST",
      "how the others reach this machine (default: its address in the network)"},
-    {"port", 0, "P", "port of the master (default 7700; gateways: 7701)"},
+    {"port", 0, "P", "port of the master (default 7700)"},
+    {"gateway-port", 0, "P", "port of the gateway (default 7701)"},
     {"cores", 0, "C", "task slots of the worker here (default: all cores)"},
     {"memory", 0, "SIZE", "memory for its tasks, e.g. 4GB (default: 60% of RAM)"},
     {"spark-port", 0, "N", "of programs of PySpark (default 15002; 0 = none)"},

@@ -458,7 +458,8 @@ static int prepare(struct supervisor *s, struct ei_error *e) {
     s->children = ei_calloc((size_t)s->workers + MASTERS_MAX + 1, sizeof *s->children);
     if (ei_supervisor_host(s, e) != 0 || ei_supervisor_add_masters(s, e) != 0)
         return -1;
-    ei_supervisor_add(s, "gateway", "gateway", s->shared ? EI_GATEWAY_PORT : 0, 0);
+    ei_supervisor_add(s, "gateway", "gateway",
+                      s->shared && s->gateway_port == 0 ? EI_GATEWAY_PORT : s->gateway_port, 0);
     for (long i = 1; i <= s->workers; i++) {
         char name[32];
         (void)snprintf(name, sizeof name, "worker-%ld", i);
@@ -528,6 +529,9 @@ static int set_option(struct supervisor *s, int option, char *value) {
     case 'p':
         s->port = strtol(value, NULL, 10);
         break;
+    case 'g':
+        s->gateway_port = strtol(value, NULL, 10);
+        break;
     case 'u':
         s->ui_port = strtol(value, NULL, 10);
         break;
@@ -556,13 +560,21 @@ static int set_option(struct supervisor *s, int option, char *value) {
 
 int ei_supervisor_main(int argc, char **argv) {
     static const struct option OPTIONS[] = {
-        {"data-dir", required_argument, NULL, 'd'},   {"masters", required_argument, NULL, 'n'},
-        {"workers", required_argument, NULL, 'w'},    {"cores", required_argument, NULL, 'c'},
-        {"memory", required_argument, NULL, 'm'},     {"port", required_argument, NULL, 'p'},
-        {"ui-port", required_argument, NULL, 'u'},    {"ready-fd", required_argument, NULL, 'r'},
-        {"throw-away", no_argument, NULL, 't'},       {"spark-port", required_argument, NULL, 's'},
-        {"worker-arg", required_argument, NULL, 'W'}, {"master-arg", required_argument, NULL, 'M'},
-        {"host", required_argument, NULL, 'h'},       {NULL, 0, NULL, 0},
+        {"data-dir", required_argument, NULL, 'd'},
+        {"masters", required_argument, NULL, 'n'},
+        {"workers", required_argument, NULL, 'w'},
+        {"cores", required_argument, NULL, 'c'},
+        {"memory", required_argument, NULL, 'm'},
+        {"port", required_argument, NULL, 'p'},
+        {"ui-port", required_argument, NULL, 'u'},
+        {"ready-fd", required_argument, NULL, 'r'},
+        {"throw-away", no_argument, NULL, 't'},
+        {"spark-port", required_argument, NULL, 's'},
+        {"worker-arg", required_argument, NULL, 'W'},
+        {"master-arg", required_argument, NULL, 'M'},
+        {"host", required_argument, NULL, 'h'},
+        {"gateway-port", required_argument, NULL, 'g'},
+        {NULL, 0, NULL, 0},
     };
     struct supervisor s = {.workers = 1, .cores = 1, .up_fd = -1, .lock_fd = -1};
     int o;

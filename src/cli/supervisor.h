@@ -30,7 +30,7 @@ struct supervisor {
     char *data_dir, *pki_dir, *tokens_path, *accounts_path, *socket_path;
     char *host;  /* address that all listen on */
     bool shared; /* processes on other machines may join: its identity stays */
-    long masters, workers, cores, port, ui_port;
+    long masters, workers, cores, port, ui_port, gateway_port;
     long masters_asked; /* --masters; 0 = as many as it had */
     uint64_t memory_bytes;
     const char *worker_args[ARGS_MAX], *master_args[ARGS_MAX]; /* handed on as they are */

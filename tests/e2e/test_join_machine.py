@@ -33,7 +33,7 @@ def test_three_machines():
     first, second, third, fourth = (os.path.join(home, name) for name in "abcd")
     try:
         said = on(first, "cluster", "init", "--address", "127.0.0.1", "--port", str(free_port()), "--cores", "1",
-                  "--spark-port", str(free_port()))
+                  "--gateway-port", str(free_port()), "--spark-port", str(free_port()))
         token = re.search(r"eider join (\S+)", said)[1]
         assert "has not joined" in on(second, "join", code=2)
         for machine in (second, third):
