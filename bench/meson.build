@@ -3,6 +3,7 @@ benches = {
   'exchange': [duck_dep, dependency('liblz4')],
   'keys': [cli_dep, base_dep, os_dep, rpc_dep],
   'lines': [],
+  'nodes': [base_dep, os_dep, pki_dep, rpc_dep],
   'records': [base_dep],
   'sched': [sched_dep],
   'spawn': [],

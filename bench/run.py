@@ -25,6 +25,7 @@ from mapreduce import mapreduce  # noqa: E402
 from masters import leader_killed, leader_killed_in_query, leading_machine_lost  # noqa: E402
 from programs import programs  # noqa: E402
 from scheduler import scheduler  # noqa: E402
+from scrape import scrape  # noqa: E402
 from tasks import tasks  # noqa: E402
 from exchange import exchange  # noqa: E402
 from speed import peers, pyspark, tpch_and_scans  # noqa: E402
@@ -225,7 +226,7 @@ def flights(report, options):
 
 PARTS = [cold_start, warm_and_idle, ip_count, flights, tasks, scheduler, programs, keys, mapreduce, exchange,
          tpch_and_scans, worker_killed, cables, crowd, peers, pyspark, store,
-         leader_killed, leader_killed_in_query, leading_machine_lost, history]
+         leader_killed, leader_killed_in_query, leading_machine_lost, history, scrape]
 
 
 def main():

@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 static void healthz(struct ei_http_request *r, void *data) {
     (void)data;
@@ -30,6 +31,9 @@ static void readyz(struct ei_http_request *r, void *data) {
 }
 
 static unsigned open_files(void) {
+    struct stat st;
+    if (stat("/proc/self/fd", &st) == 0 && st.st_size > 0) /* since Linux 6.2 */
+        return (unsigned)st.st_size;
     unsigned count = 0;
     DIR *dir = opendir("/proc/self/fd");
     while (dir != NULL && readdir(dir) != NULL)
@@ -64,13 +68,14 @@ static void put_process(const struct ei_http_server *s, struct ei_metrics *m) {
 }
 
 static void metrics(struct ei_http_request *r, void *data) {
-    const struct ei_http_server *s = data;
-    struct ei_metrics m = {0};
+    struct ei_http_server *s = data;
+    struct ei_metrics m = {s->scraped};
+    ei_buf_clear(&m.text);
     put_process(s, &m);
     if (s->self.metrics != NULL)
         s->self.metrics(s->self.data, &m);
     ei_http_respond(r, 200, "text/plain; version=0.0.4; charset=utf-8", m.text.data, m.text.len);
-    ei_buf_release(&m.text);
+    s->scraped = m.text;
 }
 
 const struct ei_http_route ei_health_routes[] = {

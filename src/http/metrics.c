@@ -9,8 +9,9 @@
 
 static const struct {
     const char *name, *type, *labels, *help;
+    size_t name_len;
 } METRICS[] = {
-#define X(id, name, type, labels, help) {name, type, labels, help},
+#define X(id, name, type, labels, help) {name, type, labels, help, sizeof(name) - 1},
     EI_METRICS(X)
 #undef X
 };
@@ -44,16 +45,13 @@ static void put_value(struct ei_buf *b, double value) {
 }
 
 static void put_label(struct ei_buf *b, const char *name, size_t n, const char *value) {
-    ei_buf_append(b, name, n);
-    ei_buf_puts(b, "=\"");
-    while (*value != '\0') {
-        size_t plain = strcspn(value, "\\\"\n");
-        ei_buf_append(b, value, plain);
-        value += plain;
-        if (*value != '\0')
-            ei_buf_puts(b, *value == '\n' ? "\\n" : *value == '"' ? "\\\"" : "\\\\");
-        value += *value != '\0';
+    char *to = mempcpy(mempcpy(ei_buf_reserve(b, n + 2 * strlen(value) + 2), name, n), "=\"", 2);
+    for (; *value != '\0'; value++) {
+        if (*value == '\\' || *value == '"' || *value == '\n')
+            *to++ = '\\';
+        *to++ = *value == '\n' ? 'n' : *value;
     }
+    b->len = (size_t)(to - b->data);
     ei_buf_putc(b, '"');
 }
 
@@ -61,7 +59,7 @@ void ei_metric_put(struct ei_metrics *m, enum ei_metric id, const char *a, const
                    double value) {
     const char *values[EI_METRIC_LABELS_MAX] = {a, b}, *names = METRICS[id].labels;
     put_head(m, id);
-    ei_buf_puts(&m->text, METRICS[id].name);
+    ei_buf_append(&m->text, METRICS[id].name, METRICS[id].name_len);
     for (size_t i = 0; *names != '\0'; i++) {
         size_t n = strcspn(names, " ");
         EI_ASSERT(i < EI_METRIC_LABELS_MAX && values[i] != NULL);

@@ -326,6 +326,7 @@ static void free_if_done(struct ei_http_server *s) {
     if (!s->destroyed || s->connection_count > 0)
         return;
     ei_tokens_destroy(s->tokens);
+    ei_buf_release(&s->scraped);
     free(s);
 }
 

@@ -31,6 +31,7 @@ struct ei_http_server {
     struct ei_http_self self;
     int64_t started_ms;
     uint64_t answers[EI_HTTP_CLASSES];
+    struct ei_buf scraped; /* kept: fresh pages cost more than the text that fills them */
 };
 
 struct ei_http_conn {

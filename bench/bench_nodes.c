@@ -1,0 +1,101 @@
+/* Workers that register and send heartbeats, and do nothing else: a thousand real ones do not fit
+ * on a small machine. For bench/scheduler.py; it ends with its standard input.
+ *
+ * usage: bench_nodes HOST:PORT PKI-FOLDER COUNT */
+#include "base/mem.h"
+#include "os/os.h"
+#include "pki/pki.h"
+#include "rpc/rpc.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define HEARTBEAT_MS 1000
+#define APART_MS 7 /* between two that come */
+
+struct node {
+    char *name;
+    struct ei_tls *tls;
+    struct ei_conn *conn;
+    uv_timer_t timer;
+};
+
+static const char *master;
+
+static void give_up(const struct ei_error *e) {
+    (void)fprintf(stderr, "bench_nodes: %s\n", e->text);
+    _exit(1);
+}
+
+static void on_open(struct ei_conn *c, void *data) {
+    const struct node *n = data;
+    Eider__V1__Register m = EIDER__V1__REGISTER__INIT;
+    char role[] = "worker", address[] = "127.0.0.1:1", version[] = EIDER_VERSION;
+    m.role = role;
+    m.name = m.host_id = n->name;
+    m.address = address;
+    m.version = version;
+    m.cores = 16;
+    m.memory_bytes = UINT64_C(40) << 30;
+    m.incarnation = ei_random_u64();
+    ei_conn_send(c, &m.base);
+}
+
+static void on_message(struct ei_conn *c, void *data, const struct ei_message *m) {
+}
+
+static void on_closed(struct ei_conn *c, void *data, const struct ei_error *e) {
+    give_up(e);
+}
+
+static void beat(uv_timer_t *timer) {
+    static const struct ei_conn_events EVENTS = {on_open, on_message, on_closed};
+    struct node *n = timer->data;
+    Eider__V1__Heartbeat m = EIDER__V1__HEARTBEAT__INIT;
+    m.disk_total_bytes = UINT64_C(4) << 40;
+    m.disk_free_bytes = m.disk_total_bytes - ei_random_u64() % (UINT64_C(1) << 40);
+    m.memory_total_bytes = UINT64_C(64) << 30;
+    m.memory_available_bytes = m.memory_total_bytes - ei_random_u64() % (UINT64_C(1) << 34);
+    if (n->conn == NULL)
+        n->conn = ei_conn_connect(timer->loop, n->tls, master, EI_ROLE_MASTER, &EVENTS, n);
+    else
+        ei_conn_send(n->conn, &m.base);
+}
+
+static void on_input(uv_poll_t *poll, int status, int events) {
+    _exit(0);
+}
+
+int main(int argc, char **argv) {
+    uv_loop_t *loop = uv_default_loop();
+    uv_poll_t input;
+    struct ei_error e;
+    if (argc != 4)
+        return 2;
+    size_t count = strtoul(argv[3], NULL, 10);
+    struct node *nodes = ei_calloc(count, sizeof *nodes);
+    char *ca = ei_path_join(argv[2], "ca.crt");
+    master = argv[1];
+    ei_allow_open_files(count + 64);
+    for (size_t i = 0; i < count; i++) {
+        struct node *n = &nodes[i];
+        n->name = ei_asprintf("node-%04zu", i);
+        char *crt = ei_asprintf("%s/%s.crt", argv[2], n->name),
+             *key = ei_asprintf("%s/%s.key", argv[2], n->name);
+        if (ei_pki_issue(argv[2], EI_ROLE_WORKER, n->name, NULL, &e) != 0 ||
+            ei_tls_create(&n->tls, ca, crt, key, &e) != 0)
+            give_up(&e);
+        free(crt);
+        free(key);
+    }
+    uv_update_time(loop);
+    for (size_t i = 0; i < count; i++) {
+        (void)uv_timer_init(loop, &nodes[i].timer);
+        nodes[i].timer.data = &nodes[i];
+        (void)uv_timer_start(&nodes[i].timer, beat, i * APART_MS, HEARTBEAT_MS);
+    }
+    (void)uv_poll_init(loop, &input, STDIN_FILENO);
+    (void)uv_poll_start(&input, UV_READABLE, on_input);
+    return uv_run(loop, UV_RUN_DEFAULT);
+}
