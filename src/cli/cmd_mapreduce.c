@@ -112,7 +112,8 @@ static int read_plugin(struct ei_cli *c, struct ei_mapreduce *m, const struct ei
 }
 
 static char *place_of(const char *name) {
-    return strstr(name, "://") != NULL ? ei_strdup(name) : ei_path_absolute(name, NULL);
+    return strstr(name, "://") != NULL && !ei_is_far(name) ? ei_strdup(name)
+                                                           : ei_path_absolute(name, NULL);
 }
 
 static int read_paths(struct ei_cli *c, struct ei_mapreduce *m) {
@@ -207,31 +208,25 @@ static int run(struct ei_cli *c, struct ei_mapreduce *m, const struct ei_cluster
     return code;
 }
 
-/* Names like hdfs:///logs become paths, as those of `hadoop jar` do. */
+/* Where there is no replicated store, names like hdfs:///logs become paths, as those of `hadoop
+ * jar` do. */
 static int run_with_store(struct ei_cli *c, struct ei_mapreduce *m,
                           const struct ei_cluster_address *a, struct json_object *order,
                           struct ei_error *e) {
-    const char *output = ei_cli_get(c, "output");
     struct ei_store s = {0};
-    char *stage = NULL;
     int rc = 0;
     for (size_t i = 0; rc == 0 && i <= m->input_count; i++) {
         char **name = i < m->input_count ? &m->inputs[i] : &m->output;
-        if (**name == '/' || (s.root == NULL && (rc = ei_store_open(&s, a, e)) != 0))
+        if (**name == '/' || ei_is_s3_uri(*name) ||
+            (s.root == NULL && (rc = ei_store_open(&s, a, e)) != 0))
             continue;
-        char *path = (i < m->input_count ? ei_stage_in : ei_stage_for)(&s, *name, &stage, e);
-        rc = path != NULL ? 0 : -1;
+        char *place = ei_store_place(&s, *name, e);
+        rc = place != NULL ? 0 : -1;
+        m->far.store = s.far->store;
         free(*name);
-        *name = path;
+        *name = place;
     }
-    if (rc == 0 && stage != NULL && ei_cli_get(c, "detach") != NULL)
-        rc = ei_fail(
-            e, EI_USAGE,
-            "a job over the replicated store needs its command to the end: leave --detach out");
     int code = rc == 0 ? run(c, m, a, json_object_get(order), e) : -1;
-    if (code == 0 && ei_store_is_uri(output))
-        code = ei_stage_out(&s, m->output, output, e);
-    ei_stage_remove(stage);
     ei_store_release(&s);
     return code;
 }

@@ -17,10 +17,7 @@ int ei_store_report(const struct ei_cluster_address *a, struct json_object **out
         if (ei_cluster_follow(a, "/v1/store", out, e) != 0)
             return -1;
     } while (ei_cli_int(*out, "starting") != 0 && usleep(LOOK_US / 4) == 0);
-    return ei_cli_int(*out, "made") != 0
-               ? 0
-               : ei_fail(e, EI_NOT_FOUND,
-                         "this cluster has no replicated store: `eider store create` makes it");
+    return ei_cli_int(*out, "made") != 0 ? 0 : ei_fail(e, EI_NOT_FOUND, EI_NO_STORE);
 }
 
 static int64_t sum_of(struct json_object *report, const char *key) {

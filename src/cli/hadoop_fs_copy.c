@@ -59,8 +59,8 @@ static char *target_of(const char *to, bool into, const char *source) {
 
 /* A copy into itself would have no end, and one onto itself nothing to copy. */
 static int check_apart(const struct way *w, const struct ei_store_file *from, const char *to) {
-    char *a = ei_store_path(w->from, from->name, &w->f->e);
-    char *b = a != NULL ? ei_store_path(w->to, to, &w->f->e) : NULL;
+    char *a = ei_store_place(w->from, from->name, &w->f->e);
+    char *b = a != NULL ? ei_store_place(w->to, to, &w->f->e) : NULL;
     size_t n = a != NULL ? strlen(a) : 0;
     int rc = b == NULL ? -1 : 0;
     if (rc == 0 && strcmp(a, b) == 0)

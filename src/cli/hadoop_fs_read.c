@@ -30,14 +30,12 @@ static int is_directory(struct ei_fs *f, const struct ei_store_file *file) {
 static int unpack(struct ei_fs *f, const char *name) {
     Eider__V1__FileSlice slice = EIDER__V1__FILE_SLICE__INIT, *const list[] = {&slice};
     struct ei_text_block block;
-    int more;
-    char *stage = NULL;
-    slice.path = ei_stage_in(&f->store, name, &stage, &f->e);
-    if (slice.path == NULL) {
-        ei_stage_remove(stage);
+    int more, fd;
+    if (ei_store_read(&f->store, name, &fd, &f->e) != 0)
         return -1;
-    }
+    slice.path = (char *)(uintptr_t)name;
     struct ei_text_blocks *blocks = ei_text_blocks_create(list, 1);
+    ei_text_blocks_opened(blocks, &fd);
     while ((more = ei_text_blocks_next(blocks, &block, &f->e)) == 1)
         if (fwrite(block.data, 1, block.len, stdout) != block.len) {
             more = ei_fail_errno(&f->e, EI_IO, errno, "cannot print `%s'", name);
@@ -45,8 +43,7 @@ static int unpack(struct ei_fs *f, const char *name) {
         }
     (void)fflush(stdout); /* the next file may go around it */
     ei_text_blocks_destroy(blocks);
-    free(slice.path);
-    ei_stage_remove(stage);
+    (void)close(fd);
     return more;
 }
 

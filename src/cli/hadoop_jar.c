@@ -22,7 +22,6 @@
 struct jar {
     struct ei_cluster_address address;
     struct ei_store store;
-    char *stage;
     struct ei_mapreduce job;
     struct json_object *order, *conf; /* owned; conf: all -D */
     const char *mapper, *combiner, *reducer, *partitioner;
@@ -256,13 +255,18 @@ static int ship(struct jar *j, const char *text, size_t len, const char *suffix,
         *hash = '\0';
     const char *slash = strrchr(uri, '/');
     const char *name = hash != NULL && hash[1] != '\0' ? hash + 1 : slash != NULL ? slash + 1 : uri;
-    char *path = ei_store_is_uri(uri) ? ei_stage_in(&j->store, uri, &j->stage, e) : ei_strdup(uri);
+    int fd = -1;
+    char *path = !ei_store_is_uri(uri)                        ? ei_strdup(uri)
+                 : ei_store_read(&j->store, uri, &fd, e) == 0 ? ei_asprintf("/proc/self/fd/%d", fd)
+                                                              : NULL;
     char *sent = ei_asprintf("%s%s", name, suffix);
     int rc = path == NULL ? -1 : 0;
     if (rc == 0 && suffix[0] != '\0')
         rc = add_archive(j, name, e);
     if (rc == 0 && !ei_mapreduce_ships(&j->job, sent))
         rc = ei_mapreduce_ship(&j->job, &j->address, path, sent, e);
+    if (fd >= 0)
+        (void)close(fd);
     free(sent);
     free(path);
     free(uri);
@@ -375,7 +379,7 @@ static size_t item_length(const char *list) {
 static int add_inputs(struct jar *j, const char *list, struct ei_error *e) {
     while (*list != '\0') {
         size_t n = item_length(list);
-        char *one = ei_strndup(list, n), *path = ei_stage_in(&j->store, one, &j->stage, e);
+        char *one = ei_strndup(list, n), *path = ei_store_place(&j->store, one, e);
         free(one);
         if (path == NULL)
             return -1;
@@ -462,7 +466,8 @@ static int read_options(struct jar *j, int argc, char **argv, struct ei_error *e
     }
     if (j->job.input_count == 0 || j->output == NULL)
         return ei_fail(e, EI_USAGE, "-input and -output are needed");
-    j->job.output = ei_stage_for(&j->store, j->output, &j->stage, e);
+    j->job.output = ei_store_place(&j->store, j->output, e);
+    j->job.far.store = j->store.far->store;
     json_object_object_add(j->job.rules, "text_lines", json_object_new_boolean(true));
     return j->job.output != NULL ? read_programs(j, e) : -1;
 }
@@ -577,8 +582,6 @@ static int run(struct jar *j, struct ei_error *e) {
         return -1;
     say("INFO", "Running job: job_0_%04lld", id);
     int rc = ei_mapreduce_wait(&j->job, &j->address, id, show_progress, j, &job, e);
-    if (rc == 0 && strcmp(ei_cli_text(job, "state"), "succeeded") == 0)
-        rc = ei_stage_out(&j->store, j->job.output, j->output, e);
     if (rc == 0)
         rc = show_result(j, id, job);
     json_object_put(job);
@@ -603,7 +606,6 @@ int ei_hadoop_jar(struct ei_cli *c, int argc, char **argv) {
             code = -1;
         else
             code = run(&j, &e);
-        ei_stage_remove(j.stage);
         ei_store_release(&j.store);
         ei_cluster_address_release(&j.address);
     }

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "os/os.h"
+#include "files/output.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -34,6 +35,10 @@ void ei_mapreduce_init(struct ei_mapreduce *m) {
 void ei_mapreduce_release(struct ei_mapreduce *m) {
     for (size_t i = 0; i < m->input_count; i++)
         free(m->inputs[i]);
+    for (size_t i = 0; i < m->listed.count; i++)
+        json_object_put(m->listed.entries[i].value);
+    ei_map_release(&m->listed);
+    ei_far_release(&m->far);
     free(m->inputs);
     free(m->output);
     json_object_put(m->map);
@@ -218,7 +223,9 @@ int ei_mapreduce_submit(struct ei_mapreduce *m, const struct ei_cluster_address 
     struct stat st;
     int rc = 0;
     listen_to_signals();
-    if (lstat(m->output, &st) == 0)
+    if (ei_is_far(m->output))
+        rc = ei_far_output_is_free(&m->far, m->output, e);
+    else if (lstat(m->output, &st) == 0)
         rc = ei_fail(e, EI_EXISTS,
                      "the output directory %s is there already: remove it or name another one",
                      m->output);
@@ -228,7 +235,7 @@ int ei_mapreduce_submit(struct ei_mapreduce *m, const struct ei_cluster_address 
         long wanted = (long)(total / BYTES_A_REDUCER) + 1;
         long reducers = m->reducers >= 0 ? m->reducers : EI_MIN(wanted, REDUCERS_MOST);
         if (m->whole_order && reducers > 1)
-            rc = ei_sample_bounds(splits, m->rules, reducers, &bounds, e);
+            rc = ei_sample_bounds(m, splits, reducers, &bounds, e);
         fill_order(order, steps(m, order, splits, reducers, bounds));
     }
     if (rc == 0 && interrupted != 0)
@@ -288,7 +295,7 @@ int ei_mapreduce_wait(const struct ei_mapreduce *m, const struct ei_cluster_addr
             cancel(a, id);
         cancelled = interrupted != 0;
     }
-    if (rc == 0 && strcmp(ei_cli_text(*job, "state"), "succeeded") != 0)
+    if (rc == 0 && strcmp(ei_cli_text(*job, "state"), "succeeded") != 0 && !ei_is_far(m->output))
         remove_left_behind(m, id);
     free(path);
     return rc;

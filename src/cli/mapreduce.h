@@ -4,6 +4,7 @@
 #define EIDER_CLI_MAPREDUCE_H
 
 #include "cli/order.h"
+#include "files/far.h"
 
 struct ei_mapreduce {
     char **inputs; /* owned; absolute paths or patterns of them */
@@ -18,18 +19,20 @@ struct ei_mapreduce {
     uint64_t split_bytes; /* of a map task's input; 0 = a default */
     bool apart;           /* a mapper reads one file: small ones are not put together */
     long retries;
+    struct ei_far far;    /* for names that are URIs */
+    struct ei_map listed; /* path of such an input on the shelf -> how it was listed */
 };
 void ei_mapreduce_init(struct ei_mapreduce *m);
 void ei_mapreduce_release(struct ei_mapreduce *m);
 void ei_mapreduce_add_input(struct ei_mapreduce *m, char *path); /* takes it over */
 
 /* Splits at line ends. *total: bytes, about. The caller puts *out in any case. */
-int ei_splits_plan(const struct ei_mapreduce *m, struct json_object **out, uint64_t *total,
+int ei_splits_plan(struct ei_mapreduce *m, struct json_object **out, uint64_t *total,
                    struct ei_error *e);
 
 /* *out: keys in hexadecimal that part the lines of the splits among reducers. The caller puts it.
  */
-int ei_sample_bounds(struct json_object *splits, struct json_object *rules, long reducers,
+int ei_sample_bounds(struct ei_mapreduce *m, struct json_object *splits, long reducers,
                      struct json_object **out, struct ei_error *e);
 
 /* Sends a file along: programs find it as `name` in their directory. */

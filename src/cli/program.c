@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "os/os.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -273,8 +274,10 @@ int ei_program_options(struct ei_cli *c, struct json_object *body) {
     json_object_object_add(body, "submit_directory", json_object_new_string(cwd));
     if (given(c, "cwd") != NULL)
         add_path(body, "directory", given(c, "cwd"), cwd);
-    if (given(c, "output-dir") != NULL && strstr(given(c, "output-dir"), "://") != NULL)
-        return ei_cli_usage("--output-dir takes a path, not %s", given(c, "output-dir"));
+    if (given(c, "output-dir") != NULL && strstr(given(c, "output-dir"), "://") != NULL &&
+        !ei_is_far(given(c, "output-dir")))
+        return ei_cli_usage("--output-dir takes a path, hdfs://, s3:// or webhdfs://, not %s",
+                            given(c, "output-dir"));
     if (given(c, "output-dir") != NULL)
         add_path(body, "output", given(c, "output-dir"), cwd);
     if (given(c, "idempotent") != NULL)

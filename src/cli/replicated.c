@@ -49,25 +49,6 @@ void ei_replicated_close(struct ei_replicated *r) {
     free(r);
 }
 
-struct json_object *ei_change_text(struct json_object *change, const char *key, const char *value) {
-    json_object_object_add(change, key, json_object_new_string(value));
-    return change;
-}
-
-struct json_object *ei_change_int(struct json_object *change, const char *key, int64_t value) {
-    json_object_object_add(change, key, json_object_new_int64(value));
-    return change;
-}
-
-struct json_object *ei_change_flag(struct json_object *change, const char *key, bool value) {
-    json_object_object_add(change, key, json_object_new_boolean(value));
-    return change;
-}
-
-struct json_object *ei_change(const char *kind, const char *path) {
-    return ei_change_text(ei_change_text(json_object_new_object(), "change", kind), "path", path);
-}
-
 int ei_replicated_change(struct ei_replicated *r, struct json_object *change, struct ei_error *e) {
     if (r->gather) {
         ei_upload_change(&r->upload, change);
@@ -89,15 +70,11 @@ int ei_replicated_write(struct ei_replicated *r, struct json_object *change, ei_
     return !r->gather || ei_upload_is_full(&r->upload) ? ei_upload_commit(&r->upload, e) : 0;
 }
 
-static int keep(void *data, struct json_object *file, struct ei_error *e) {
-    *(struct json_object **)data = json_object_get(file);
-    return 0;
-}
-
 int ei_replicated_look(struct ei_replicated *r, const char *path, bool blocks,
                        struct json_object **out, struct ei_error *e) {
     *out = NULL;
-    return ei_files_list(&r->files, blocks ? "exact=1&blocks=1" : "exact=1", path, keep, out, e);
+    return ei_files_list(&r->files, blocks ? "exact=1&blocks=1" : "exact=1", path, ei_files_keep,
+                         out, e);
 }
 
 int ei_replicated_read(struct ei_replicated *r, const char *path, uint64_t at, uint64_t bytes,
@@ -136,6 +113,11 @@ int ei_replicated_trash(struct ei_replicated *r, const char *path, struct ei_err
             r, ei_change_flag(ei_change_flag(change, "parents", true), "deep", true), e);
         free(to);
     }
+    if (rc == 0 && r->trash_ms > 0)
+        (void)ei_replicated_change(r,
+                                   ei_change_int(ei_change("times", trash), "read_ms",
+                                                 EI_MIN(r->trash_ms, EI_TRASH_MS_MAX)),
+                                   e);
     free(trash);
     return rc;
 }

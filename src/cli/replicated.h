@@ -9,19 +9,15 @@ struct ei_replicated {
     struct ei_files files;
     struct ei_upload upload; /* its copies are those that new files get */
     struct ei_cluster_address address;
-    char *user;  /* whose home counts, and who owns what is made */
-    bool gather; /* files wait for ei_upload_commit, or until there are enough */
+    char *user;       /* whose home counts, and who owns what is made */
+    int64_t trash_ms; /* that the trash keeps things; 0: as it was */
+    bool gather;      /* files wait for ei_upload_commit, or until there are enough */
 };
 /* *out is NULL if the cluster has none. */
 int ei_replicated_open(const struct ei_cluster_address *a, struct ei_replicated **out,
                        struct ei_error *e);
 void ei_replicated_close(struct ei_replicated *r); /* NULL-safe */
 
-/* For the caller to add to. */
-struct json_object *ei_change(const char *kind, const char *path);
-struct json_object *ei_change_int(struct json_object *change, const char *key, int64_t value);
-struct json_object *ei_change_flag(struct json_object *change, const char *key, bool value);
-struct json_object *ei_change_text(struct json_object *change, const char *key, const char *value);
 /* Both take the change over. */
 int ei_replicated_change(struct ei_replicated *r, struct json_object *change, struct ei_error *e);
 int ei_replicated_write(struct ei_replicated *r, struct json_object *change, ei_files_source source,

@@ -9,12 +9,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define PROBES 256
 #define PROBE_BYTES 32768
+#define PACKED_BYTES (4u << 20) /* enough for a block of text */
 #define LINES_A_PROBE 64
 
 struct sample {
+    struct ei_mapreduce *job;
     struct ei_rules rules;
     struct ei_key *keys; /* owned, and their data */
     size_t count, capacity;
@@ -29,6 +33,23 @@ static void add_key(struct sample *s, const char *line, size_t len) {
     s->keys[s->count++] = (struct ei_key){copy, l.key_len};
 }
 
+/* Of a file that lies elsewhere: one of its size with this part in it. */
+static int fetch_part(const struct sample *s, const Eider__V1__FileSlice *part, int *fd,
+                      struct ei_error *e) {
+    struct json_object *file = ei_map_get(&s->job->listed, part->path);
+    if (file == NULL)
+        return 0;
+    *fd = memfd_create("sample", MFD_CLOEXEC);
+    int rc = *fd < 0 || ftruncate(*fd, ei_files_int(file, "bytes")) != 0 ||
+                     lseek(*fd, (off_t)part->begin, SEEK_SET) < 0
+                 ? ei_fail(e, EI_IO, "cannot make a file in memory")
+                 : ei_far_read(&s->job->far, file, part->begin,
+                               part->end > 0 ? part->end - part->begin : PACKED_BYTES,
+                               ei_files_to_fd, fd, e);
+    (void)lseek(*fd, 0, SEEK_SET);
+    return rc;
+}
+
 /* Some lines from `begin` on, which may be in the middle of one; of a compressed file the first. */
 static int probe(struct sample *s, struct json_object *slice, uint64_t begin, struct ei_error *e) {
     Eider__V1__FileSlice part = EIDER__V1__FILE_SLICE__INIT, *const list[] = {&part};
@@ -38,7 +59,9 @@ static int probe(struct sample *s, struct json_object *slice, uint64_t begin, st
     part.begin = begin;
     part.end = end > 0 ? EI_MIN(begin + PROBE_BYTES, end) : 0;
     struct ei_text_blocks *blocks = ei_text_blocks_create(list, 1);
-    int rc = ei_text_blocks_next(blocks, &block, e);
+    int fd = -1;
+    ei_text_blocks_opened(blocks, &fd);
+    int rc = fetch_part(s, &part, &fd, e) != 0 ? -1 : ei_text_blocks_next(blocks, &block, e);
     const char *p = rc == 1 ? block.data : NULL, *stop = rc == 1 ? p + block.len : NULL;
     bool inside = begin > first;
     for (int lines = 0; p < stop && lines < LINES_A_PROBE; lines++) {
@@ -51,6 +74,8 @@ static int probe(struct sample *s, struct json_object *slice, uint64_t begin, st
         p = newline + 1;
     }
     ei_text_blocks_destroy(blocks);
+    if (fd >= 0)
+        (void)close(fd);
     return rc < 0 ? -1 : 0;
 }
 
@@ -84,9 +109,10 @@ static void add_bound(struct json_object *list, const struct ei_key *key) {
     free(hex);
 }
 
-int ei_sample_bounds(struct json_object *splits, struct json_object *rules, long reducers,
+int ei_sample_bounds(struct ei_mapreduce *m, struct json_object *splits, long reducers,
                      struct json_object **out, struct ei_error *e) {
-    struct sample s = {0};
+    struct sample s = {m};
+    struct json_object *rules = m->rules;
     const struct ei_rule_texts texts = {.separator = ei_cli_text(rules, "separator"),
                                         .reduce_separator = ei_cli_text(rules, "reduce_separator"),
                                         .field_separator = ei_cli_text(rules, "field_separator"),

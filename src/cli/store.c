@@ -16,9 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define KEPT_DIRECTORY ".files"
 #define DRAFT ".eider-put-" /* a file on its way, which nobody sees */
-#define KEPT_S (7 * 86400)
 
 /* ---- which places are the cluster's ---- */
 
@@ -80,6 +78,8 @@ static int open_directory(struct ei_store *s, const struct ei_cluster_address *a
     s->root = given != NULL && given[0] != '\0' ? ei_path_absolute(given, NULL)
                                                 : ei_path_join(a->data_dir, "store");
     s->home = ei_asprintf("/user/%s", s->replicated != NULL ? s->replicated->user : self.name);
+    s->far = ei_calloc(1, sizeof *s->far);
+    s->far->store = s->replicated != NULL ? &s->replicated->upload : NULL;
     add_hosts(s, a);
     char *path = ei_store_path(s, "", NULL);
     if (s->replicated == NULL)
@@ -106,6 +106,9 @@ void ei_store_release(struct ei_store *s) {
     for (size_t i = 0; i < s->host_count; i++)
         free(s->hosts[i]);
     free(s->hosts);
+    if (s->far != NULL)
+        ei_far_release(s->far);
+    free(s->far);
     ei_replicated_close(s->replicated);
     *s = (struct ei_store){0};
 }
@@ -140,6 +143,16 @@ static bool is_scheme(const char *name, size_t n, const char *scheme) {
     return strlen(scheme) == n && strncasecmp(name, scheme, n) == 0;
 }
 
+/* Without a replicated store no WebHDFS of ours answers, and such a name stands for our own files.
+ */
+bool ei_store_is_foreign(const struct ei_store *s, const char *name) {
+    if (s->far == NULL || !ei_is_foreign_uri(name))
+        return false;
+    const char *host = strstr(name, "://") + 3, *at = memrchr(host, '@', strcspn(host, "/"));
+    return ei_is_s3_uri(name) || s->replicated != NULL ||
+           !ei_store_knows_host(s, at != NULL ? at + 1 : host);
+}
+
 /* "hdfs://user@host:9000/a" -> is it here? */
 static int check_place(const struct ei_store *s, const char *name, struct ei_error *e) {
     size_t scheme = scheme_length(name), prefix = prefix_length(name);
@@ -153,8 +166,8 @@ static int check_place(const struct ei_store *s, const char *name, struct ei_err
     int rc = 0;
     if (!hdfs && !is_local(name))
         rc = ei_fail(e, EI_UNSUPPORTED,
-                     "`%s': No FileSystem for scheme \"%.*s\": here are only the cluster's own "
-                     "files, /..., and this machine's, file:///...",
+                     "`%s': No FileSystem for scheme \"%.*s\": here are the cluster's own "
+                     "files, /..., this machine's, file:///..., and those of s3a:// and webhdfs://",
                      name, (int)scheme, name);
     else if (hdfs && s->root[0] == '\0')
         rc = ei_fail(e, EI_USAGE, "`%s': a file of this machine is needed here", name);
@@ -169,6 +182,13 @@ static int check_place(const struct ei_store *s, const char *name, struct ei_err
 }
 
 char *ei_store_path(const struct ei_store *s, const char *name, struct ei_error *e) {
+    if (ei_store_is_foreign(s, name)) {
+        (void)ei_fail(
+            e, EI_UNSUPPORTED,
+            "`%s': files of other stores can only be listed, read, written, moved and removed",
+            name);
+        return NULL;
+    }
     if (check_place(s, name, e) != 0)
         return NULL;
     const char *path = name + prefix_length(name);
@@ -195,6 +215,7 @@ int ei_store_choose(struct ei_store *s, const char *uri, struct ei_error *e) {
     free(s->home);
     ei_replicated_close(s->replicated);
     s->replicated = NULL;
+    s->far->store = NULL;
     s->root = ei_strdup("");
     s->home = ei_path_absolute(".", NULL);
     return 0;
@@ -260,7 +281,7 @@ int ei_shared_list(const struct ei_store *s, const char *name, bool deep,
         const char *entry = entries[i]->d_name;
         char *full = ei_path_join(path, entry);
         if (strcmp(entry, ".") != 0 && strcmp(entry, "..") != 0 &&
-            strcmp(entry, KEPT_DIRECTORY) != 0 && strncmp(entry, DRAFT, strlen(DRAFT)) != 0) {
+            strcmp(entry, EI_STORE_KEPT) != 0 && strncmp(entry, DRAFT, strlen(DRAFT)) != 0) {
             size_t before = out->count;
             add(s, out, full, name);
             if (rc == 0 && deep && out->count > before && S_ISDIR(out->items[before].st.st_mode)) {
@@ -470,58 +491,5 @@ int ei_shared_rename(const struct ei_store *s, const char *from, const char *to,
                            errno == EEXIST ? to : from);
     free(old);
     free(new);
-    return rc;
-}
-
-/* ---- files that are sent along with jobs ---- */
-
-static void forget_old(const char *directory) {
-    DIR *dir = opendir(directory);
-    struct dirent *d;
-    struct stat st;
-    time_t now = time(NULL);
-    while (dir != NULL && (d = readdir(dir)) != NULL)
-        if (fstatat(dirfd(dir), d->d_name, &st, 0) == 0 && S_ISREG(st.st_mode) &&
-            st.st_mtime + KEPT_S < now)
-            (void)unlinkat(dirfd(dir), d->d_name, 0);
-    if (dir != NULL)
-        (void)closedir(dir);
-}
-
-/* `hash` becomes that of what was copied: the file may have changed since it was first read. */
-static int keep(const char *to, int from, char hash[EI_SHA256_HEX], struct ei_error *e) {
-    struct ei_store_draft d;
-    int rc = draft(ei_strdup(to), to, 0644, true, &d, e);
-    if (rc == 0)
-        rc = fill(&d, from, hash, e);
-    return ei_store_finish(&d, rc == 0, e);
-}
-
-int ei_store_keep(const struct ei_cluster_address *a, const char *path, char hash[EI_SHA256_HEX],
-                  char **kept, struct ei_error *e) {
-    struct ei_store s = {0};
-    *kept = NULL;
-    if (open_directory(&s, a, e) != 0)
-        return -1;
-    char *directory = ei_path_join(s.root, KEPT_DIRECTORY);
-    int fd = open(path, O_RDONLY | O_CLOEXEC), rc = -1;
-    struct stat st;
-    if (fd < 0)
-        (void)ei_fail_errno(e, EI_INPUT_MISSING, errno, "cannot read %s, which the job needs",
-                            path);
-    else if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode))
-        (void)ei_fail(e, EI_INVALID,
-                      "%s is a directory, and only files are sent along: name its files", path);
-    else if (ei_copy_hashed(fd, -1, hash, e) == 0 && ei_mkdirs(directory, 0755, e) == 0) {
-        *kept = ei_path_join(directory, hash);
-        forget_old(directory);
-        rc = utimensat(AT_FDCWD, *kept, NULL, 0) == 0 ? 0 /* it is there, and used */
-             : lseek(fd, 0, SEEK_SET) != 0            ? ei_fail_errno(e, EI_IO, errno, "%s", path)
-                                                      : keep(*kept, fd, hash, e);
-    }
-    if (fd >= 0)
-        (void)close(fd);
-    free(directory);
-    ei_store_release(&s);
     return rc;
 }

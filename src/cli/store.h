@@ -3,20 +3,25 @@
  * cluster's directory).
  *
  * Names are written as Hadoop does: "/a/b", "hdfs://HOST/a/b", and "b" for "/user/NAME/b";
- * "file:///a/b" is a file of the machine itself. What lies elsewhere (s3a://, another HOST) is
- * never taken for one of these: everything here fails with such a name, and says why. */
+ * "file:///a/b" is a file of the machine itself. Of other stores (s3a://, webhdfs://) files can
+ * be listed, read, written, moved and removed. What else lies elsewhere (hdfs:// with another HOST)
+ * is never taken for one of these: everything here fails with such a name, and says why. */
 #ifndef EIDER_CLI_STORE_H
 #define EIDER_CLI_STORE_H
 
 #include "cli/replicated.h"
+#include "files/far.h"
 
 #include <sys/stat.h>
+
+#define EI_STORE_KEPT ".files" /* those that are sent along with jobs */
 
 struct ei_store {
     char *root, *home; /* owned; root "": the files of this machine */
     char **hosts;      /* owned: names of the cluster's machines */
     size_t host_count, host_capacity;
     struct ei_replicated *replicated; /* owned, or NULL */
+    struct ei_far *far;               /* owned; NULL for the files of this machine */
 };
 int ei_store_open(struct ei_store *s, const struct ei_cluster_address *a, struct ei_error *e);
 /* The files of this machine, with names as in a shell here. */
@@ -28,6 +33,7 @@ bool ei_store_is_uri(const char *name); /* else it says nothing about where */
 /* Is this machine of the cluster, as in HOST, HOST:PORT? */
 bool ei_store_knows_host(const struct ei_store *s, const char *host);
 
+bool ei_store_is_foreign(const struct ei_store *s, const char *name);
 /* Its path in the replicated store, for the caller to free; NULL if it is not in there. */
 char *ei_store_inside(const struct ei_store *s, const char *name);
 /* Owners in the replicated store have no accounts: numbers stand for their names. NULL: it is none
@@ -97,15 +103,8 @@ int ei_store_remove(const struct ei_store *s, const char *name, struct ei_error 
 int ei_store_rmdir(const struct ei_store *s, const char *name, struct ei_error *e); /* if empty */
 int ei_store_rename(const struct ei_store *s, const char *from, const char *to, struct ei_error *e);
 
-/* ---- store_stage.c: for what needs plain files ---- */
-/* As ei_store_path; what matches in the replicated store is first copied into a directory *stage,
- * which is made if it is NULL, below the shared one. */
-char *ei_stage_in(const struct ei_store *s, const char *name, char **stage, struct ei_error *e);
-/* Where a directory of this name, which must be new, is to be written; and then into the store with
- * it. */
-char *ei_stage_for(const struct ei_store *s, const char *name, char **stage, struct ei_error *e);
-int ei_stage_out(const struct ei_store *s, const char *path, const char *name, struct ei_error *e);
-void ei_stage_remove(char *stage); /* frees it */
+/* For a job: its URI, or else its path. The caller frees. */
+char *ei_store_place(const struct ei_store *s, const char *name, struct ei_error *e);
 
 /* Keeps a copy of a local file under its hash, for the machines of the cluster; *kept is where they
  * find it. Copies that nobody sent for a week go. */

@@ -1,4 +1,5 @@
-/* Each function of store.h goes to the replicated store, or to a directory. */
+/* Each function of store.h goes to the replicated store, to a store of others, or to a directory.
+ */
 #include "base/mem.h"
 #include "cli/store_shared.h"
 
@@ -9,6 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define PASSING_BYTES (16u << 20)
 #define FIRST_PERSON 0x7f000000u
 
 static struct ei_map people;
@@ -34,6 +36,18 @@ char *ei_store_inside(const struct ei_store *s, const char *name) {
     return inside;
 }
 
+static char *uri_of(const struct ei_store *s, const char *name) {
+    char *inside = ei_store_inside(s, name),
+         *uri = inside != NULL ? ei_asprintf("hdfs://%s", inside) : NULL;
+    free(inside);
+    return ei_store_is_foreign(s, name) ? ei_path_absolute(name, NULL) : uri;
+}
+
+char *ei_store_place(const struct ei_store *s, const char *name, struct ei_error *e) {
+    char *uri = uri_of(s, name);
+    return uri != NULL ? uri : ei_store_path(s, name, e);
+}
+
 /* ---- looking ---- */
 
 struct finding {
@@ -50,7 +64,9 @@ static int add_found(void *data, struct json_object *o, struct ei_error *e) {
     const struct finding *f = data;
     const char *inside = ei_files_text(o, "path");
     char *path = ei_asprintf("%s%s", f->s->root, strcmp(inside, "/") == 0 ? "" : inside);
-    struct ei_store_file file = {ei_store_name_of(f->s, path, f->like),
+    struct ei_store_file file = {ei_store_is_foreign(f->s, f->like)
+                                     ? ei_strdup(ei_files_text(o, "uri"))
+                                     : ei_store_name_of(f->s, path, f->like),
                                  .copies = (unsigned)ei_files_int(o, "copies")};
     int64_t bytes = ei_files_int(o, "bytes");
     file.st = (struct stat){.st_mode = (mode_t)ei_files_int(o, "mode") |
@@ -91,12 +107,18 @@ static int look(const struct ei_store *s, const char *query, char *path, const c
 
 int ei_store_find(const struct ei_store *s, const char *pattern, struct ei_store_files *out,
                   struct ei_error *e) {
+    if (ei_store_is_foreign(s, pattern))
+        return ei_far_list(s->far, EI_FAR_MATCH, pattern, add_found,
+                           &(struct finding){s, pattern, out}, e);
     char *path = ei_store_inside(s, pattern);
     return path != NULL ? look(s, "", path, pattern, out, e) : ei_shared_find(s, pattern, out, e);
 }
 
 int ei_store_list(const struct ei_store *s, const char *name, bool deep, struct ei_store_files *out,
                   struct ei_error *e) {
+    if (ei_store_is_foreign(s, name))
+        return ei_far_list(s->far, deep ? EI_FAR_DEEP : EI_FAR_INSIDE, name, add_found,
+                           &(struct finding){s, name, out}, e);
     char *path = ei_store_inside(s, name);
     return path != NULL ? look(s, deep ? "deep=1" : "inside=1", path, name, out, e)
                         : ei_shared_list(s, name, deep, out, e);
@@ -133,23 +155,41 @@ int ei_store_space(const struct ei_store *s, const char *name, uint64_t *bytes, 
 
 /* ---- reading and writing ---- */
 
+static bool is_far(const struct ei_store *s, const char *name) {
+    char *uri = uri_of(s, name);
+    bool far = uri != NULL;
+    free(uri);
+    return far;
+}
+
+static int read_far(const struct ei_store *s, const char *name, uint64_t at, uint64_t bytes, int to,
+                    struct ei_error *e) {
+    struct json_object *file = NULL;
+    char *path = ei_store_inside(s, name);
+    int rc = path != NULL ? ei_replicated_read(s->replicated, path, at, bytes, to, e)
+             : ei_far_look(s->far, EI_FAR_READABLE, name, &file, e) != 0
+                 ? -1
+                 : ei_far_read(s->far, file, at, bytes, ei_files_to_fd, &to, e);
+    json_object_put(file);
+    free(path);
+    return rc;
+}
+
 int ei_store_read_part(const struct ei_store *s, const char *name, uint64_t at, uint64_t bytes,
                        int *fd, struct ei_error *e) {
-    char *path = ei_store_inside(s, name);
-    if (path == NULL)
+    if (!is_far(s, name))
         return ei_shared_read(s, name, fd, e);
     char *tmp =
         ei_path_join(getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/var/tmp", "eider-XXXXXX");
     *fd = mkostemp(tmp, O_CLOEXEC);
     int rc = *fd < 0 || unlink(tmp) != 0 || lseek(*fd, (off_t)at, SEEK_SET) < 0
                  ? ei_fail_errno(e, EI_IO, errno, "cannot make %s", tmp)
-                 : ei_replicated_read(s->replicated, path, at, bytes, *fd, e);
+                 : read_far(s, name, at, bytes, *fd, e);
     if (*fd >= 0 && (rc != 0 || lseek(*fd, 0, SEEK_SET) != 0)) {
         (void)close(*fd);
         *fd = -1;
     }
     free(tmp);
-    free(path);
     return rc;
 }
 
@@ -158,14 +198,13 @@ int ei_store_read(const struct ei_store *s, const char *name, int *fd, struct ei
 }
 
 int ei_store_print(const struct ei_store *s, const char *name, int to, struct ei_error *e) {
-    char *path = ei_store_inside(s, name);
-    int fd, rc = path != NULL ? ei_replicated_read(s->replicated, path, 0, UINT64_MAX, to, e)
-                              : ei_shared_read(s, name, &fd, e);
-    if (path == NULL && rc == 0) {
-        rc = ei_copy_hashed(fd, to, NULL, e) == 0 ? 0 : ei_wrap(e, "`%s'", name);
-        (void)close(fd);
-    }
-    free(path);
+    int fd;
+    if (is_far(s, name))
+        return read_far(s, name, 0, UINT64_MAX, to, e);
+    if (ei_shared_read(s, name, &fd, e) != 0)
+        return -1;
+    int rc = ei_copy_hashed(fd, to, NULL, e) == 0 ? 0 : ei_wrap(e, "`%s'", name);
+    (void)close(fd);
     return rc;
 }
 
@@ -177,13 +216,19 @@ static struct json_object *change_of(const struct ei_store *s, const char *kind,
     return change;
 }
 
-int ei_store_write(const struct ei_store *s, const char *name, int from, bool replace,
-                   struct ei_error *e) {
+static int write_far(const struct ei_store *s, const char *name, bool replace,
+                     ei_files_source source, void *data, struct ei_error *e) {
     struct json_object *change = change_of(s, "put", name);
     return change != NULL
                ? ei_replicated_write(s->replicated, ei_change_flag(change, "replace", replace),
-                                     ei_files_from_fd, &from, e)
-               : ei_shared_write(s, name, from, replace, e);
+                                     source, data, e)
+               : ei_far_put(s->far, name, replace ? EI_NAME_REPLACE : 0, source, data, e);
+}
+
+int ei_store_write(const struct ei_store *s, const char *name, int from, bool replace,
+                   struct ei_error *e) {
+    return is_far(s, name) ? write_far(s, name, replace, ei_files_from_fd, &from, e)
+                           : ei_shared_write(s, name, from, replace, e);
 }
 
 int ei_store_append(const struct ei_store *s, const char *name, int from, struct ei_error *e) {
@@ -192,23 +237,54 @@ int ei_store_append(const struct ei_store *s, const char *name, int from, struct
                           : ei_shared_append(s, name, from, e);
 }
 
+struct passing { /* from one store to another, over connections of its own */
+    struct ei_far far;
+    struct json_object *file;
+    struct ei_buf piece;
+    uint64_t at;
+    size_t taken;
+};
+
+static ssize_t pass_on(void *data, char *to, size_t room, struct ei_error *e) {
+    struct passing *p = data;
+    if (p->taken == p->piece.len) {
+        ei_buf_clear(&p->piece);
+        if (ei_far_read(&p->far, p->file, p->at, PASSING_BYTES, ei_files_to_buf, &p->piece, e) != 0)
+            return -1;
+        p->at += p->piece.len;
+        p->taken = 0;
+    }
+    size_t n = EI_MIN(room, p->piece.len - p->taken);
+    if (n > 0)
+        memcpy(to, p->piece.data + p->taken, n);
+    p->taken += n;
+    return (ssize_t)n;
+}
+
 int ei_store_copy_file(const struct ei_store *from, const char *source, const struct ei_store *to,
                        const char *name, bool replace, struct ei_error *e) {
-    char *inside = ei_store_inside(from, source), *target = ei_store_inside(to, name);
+    char *uri = uri_of(from, source);
     struct ei_store_draft d;
     int fd = -1, rc;
-    if (inside != NULL && target == NULL) {
+    if (uri == NULL) {
+        rc = ei_store_read(from, source, &fd, e) != 0 ? -1
+                                                      : ei_store_write(to, name, fd, replace, e);
+    } else if (!is_far(to, name)) {
         rc = ei_store_draft(to, name, replace, &d, e) != 0 ? -1
                                                            : ei_store_print(from, source, d.fd, e);
         rc = ei_store_finish(&d, rc == 0, e);
     } else {
-        rc = ei_store_read(from, source, &fd, e) != 0 ? -1
-                                                      : ei_store_write(to, name, fd, replace, e);
+        struct passing p = {{from->far->store}};
+        rc = ei_far_look(from->far, EI_FAR_READABLE, uri, &p.file, e) != 0
+                 ? -1
+                 : write_far(to, name, replace, pass_on, &p, e);
+        json_object_put(p.file);
+        ei_buf_release(&p.piece);
+        ei_far_release(&p.far);
     }
     if (fd >= 0)
         (void)close(fd);
-    free(inside);
-    free(target);
+    free(uri);
     return rc;
 }
 
@@ -233,6 +309,8 @@ int ei_store_copy(const struct ei_store *from, const struct ei_store_file *file,
 /* ---- changing ---- */
 
 int ei_store_mkdir(const struct ei_store *s, const char *name, bool parents, struct ei_error *e) {
+    if (ei_store_is_foreign(s, name))
+        return ei_far_mkdir(s->far, name, 0755, 0, e);
     struct json_object *change = change_of(s, "mkdir", name);
     return change != NULL
                ? ei_replicated_change(s->replicated, ei_change_flag(change, "parents", parents), e)
@@ -292,6 +370,8 @@ int ei_store_set_times(const struct ei_store *s, const char *name, const struct 
 }
 
 int ei_store_remove(const struct ei_store *s, const char *name, struct ei_error *e) {
+    if (ei_store_is_foreign(s, name))
+        return ei_far_remove(s->far, name, e);
     struct json_object *change = change_of(s, "remove", name);
     return change != NULL
                ? ei_replicated_change(s->replicated, ei_change_flag(change, "deep", true), e)
@@ -306,6 +386,8 @@ int ei_store_rmdir(const struct ei_store *s, const char *name, struct ei_error *
 
 int ei_store_rename(const struct ei_store *s, const char *from, const char *to,
                     struct ei_error *e) {
+    if (ei_store_is_foreign(s, from))
+        return ei_far_move(s->far, from, ei_store_is_foreign(s, to) ? to : "", 0, e);
     char *target = ei_store_inside(s, to);
     struct json_object *change = target != NULL ? change_of(s, "rename", from) : NULL;
     int rc = change != NULL

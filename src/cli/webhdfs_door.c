@@ -119,11 +119,13 @@ static void refuse(struct ei_web *w, const struct ei_error *e) {
     free(text);
 }
 
-/* A page in a browser of our account is not our account. */
+/* A page in a browser of our account is not our account, nor is a gateway that asks for somebody.
+ */
 static bool is_program(const struct ei_web *w) {
     const char *host = ei_http_parse_header(&w->request, "host");
     size_t n = host != NULL ? strcspn(host, ":") : 0;
-    return ei_http_parse_header(&w->request, "origin") == NULL && n == 9 &&
+    return ei_http_parse_header(&w->request, "origin") == NULL &&
+           ei_http_parse_header(&w->request, "via") == NULL && n == 9 &&
            (strncasecmp(host, "localhost", n) == 0 || strncmp(host, "127.0.0.1", n) == 0);
 }
 
@@ -151,10 +153,7 @@ static int admit(struct caller *c, struct ei_error *e) {
     }
     int rc = ei_replicated_open(&a, &c->web.store, e);
     ei_cluster_address_release(&a);
-    return rc == 0 && c->web.store == NULL
-               ? ei_fail(e, EI_IO,
-                         "this cluster has no replicated store: `eider store create` makes it")
-               : rc;
+    return rc == 0 && c->web.store == NULL ? ei_fail(e, EI_IO, EI_NO_STORE) : rc;
 }
 
 static void *serve(void *data) {

@@ -118,10 +118,10 @@ static int add_file(struct ei_facts *f, const char *path, bool of_store, struct 
     file->size = (uint64_t)st.st_size;
     file->mtime_ns = (int64_t)st.st_mtim.tv_sec * 1000000000 + st.st_mtim.tv_nsec;
     file->ctime_ns = (int64_t)st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec;
-    if (of_store) /* it never changes, but gets more links */
-        file->ctime_ns = file->mtime_ns;
     file->inode = st.st_ino;
     file->device = st.st_dev;
+    if (of_store) /* its path says what is in it */
+        *file = (struct ei_facts_file){.path = file->path, .size = file->size};
     file->compressed = ei_text_is_compressed(path);
     f->out->bytes += file->size;
     return 0;
@@ -138,15 +138,18 @@ static int add_stored(struct ei_facts *f, const char *pattern, struct ei_error *
 }
 
 static int add_pattern(struct ei_facts *f, const char *pattern, struct ei_error *e) {
-    if (f->file_count > 0 && ei_is_shelved(f->files[0].path) != ei_is_store_uri(pattern))
+    if (f->file_count > 0 && ei_is_shelved(f->files[0].path) != ei_is_far(pattern))
         return ei_fail(e, EI_UNSUPPORTED,
-                       "%s: one list cannot have files of the store and others: read two tables, "
+                       "%s: one list cannot have both paths and URIs: read two tables, "
                        "with UNION ALL",
                        pattern);
-    if (ei_is_store_uri(pattern) && f->call->shelve != NULL)
+    if (ei_is_far(pattern) && f->call->shelve != NULL)
         return add_stored(f, pattern, e);
     if (strstr(pattern, "://") != NULL)
-        return ei_fail(e, EI_UNSUPPORTED, "%s: tables on the network cannot be read yet", pattern);
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "%s: of tables on the network those of hdfs://, s3://, s3a://, webhdfs:// "
+                       "and swebhdfs:// can be read",
+                       pattern);
     const char *plain = strncmp(pattern, "./", 2) == 0 ? pattern + 2 : pattern;
     char *path = plain[0] == '/' ? ei_strdup(plain) : ei_path_join(f->call->base_dir, plain);
     f->absolute = f->absolute || plain[0] == '/';

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "os/mapped.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -61,7 +62,7 @@ int ei_slice_check(const Eider__V1__FileSlice *s, bool *grown, struct ei_error *
     }
     if (size != s->file_size)
         return ei_fail_changed(e, s->path);
-    if (!same_time(&st.st_mtim, s->file_mtime_ns))
+    if (!ei_is_shelved(s->path) && !same_time(&st.st_mtim, s->file_mtime_ns))
         return ei_fail(e, EI_INVALID,
                        "the file %s changed while it was read: run the query again; or this "
                        "machine has a copy with another time: copy it with `rsync -a` or `scp -p`",

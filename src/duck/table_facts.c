@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "duck/types.h"
+#include "model/shelf.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -245,6 +246,9 @@ static void set_label(struct ei_facts *f) {
 
 static int look(struct ei_facts *f, struct ei_error *e) {
     set_label(f);
+    if (ei_is_shelved(f->files[0].path) && f->call->fetch != NULL &&
+        f->call->fetch(f->call->shelve_data, f->reader == EI_READER_PARQUET, e) != 0)
+        return -1;
     if (f->reader != EI_READER_PARQUET)
         ei_facts_mark_files(f);
     ei_facts_fill_whole(f);

@@ -28,8 +28,10 @@ struct ei_table_call {
     /* Asked of each file before it is looked at: -1 and *e refuse it. Or NULL. */
     int (*may)(void *data, const char *path, struct ei_error *e);
     void *data;
-    /* Paths of what matches hdfs://..., each with a NUL behind it (files/shelf.h). Or NULL. */
+    /* Paths of what matches a URI, each with a NUL behind it (files/shelf.h); and then the bytes of
+     * all of these, or their footers. Or NULL. */
     int (*shelve)(void *data, const char *pattern, struct ei_buf *paths, struct ei_error *e);
+    int (*fetch)(void *data, bool footers, struct ei_error *e);
     void *shelve_data;
 };
 

@@ -18,6 +18,7 @@
 #include "os/os.h"
 #include "text/bits.h"
 #include "wire/messages.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -384,7 +385,12 @@ void ei_duck_table_explain(const struct ei_duck_table *t, struct ei_error *e) {
         if (p == line) {
             char *end;
             unsigned long long number = strtoull(p, &end, 10);
-            ei_buf_printf(&b, "%llu", number + (unsigned long long)lines_before(named->slice));
+            if (ei_is_shelved(named->slice->path) &&
+                named->slice->begin > 0) /* those may not be here */
+                ei_buf_printf(&b, "%llu behind byte %llu", number,
+                              (unsigned long long)named->slice->begin);
+            else
+                ei_buf_printf(&b, "%llu", number + (unsigned long long)lines_before(named->slice));
             p = end;
         } else if (*p != '/' || !replace_fd(&b, &p, t)) {
             ei_buf_putc(&b, *p++);

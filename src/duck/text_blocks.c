@@ -21,6 +21,7 @@ enum format { PLAIN, GZIP, ZSTD };
 
 struct ei_text_blocks {
     Eider__V1__FileSlice *const *slices;
+    const int *fds;            /* or NULL */
     size_t slice_count, slice; /* slices[slice] is the next to open */
     bool open;
     enum format format;
@@ -72,6 +73,10 @@ static void close_packed(struct ei_text_blocks *b) {
         (void)inflateEnd(&b->gzip);
     (void)ZSTD_freeDStream(b->zstd);
     b->zstd = NULL;
+}
+
+void ei_text_blocks_opened(struct ei_text_blocks *b, const int *fds) {
+    b->fds = fds;
 }
 
 void ei_text_blocks_destroy(struct ei_text_blocks *b) {
@@ -262,7 +267,9 @@ static int open_slice(struct ei_text_blocks *b, struct ei_error *e) {
     const Eider__V1__FileSlice *slice = b->slices[b->slice++];
     b->path = slice->path;
     b->format = format_of(slice->path);
-    int fd = open(slice->path, O_RDONLY | O_CLOEXEC);
+    int given = b->fds != NULL ? b->fds[b->slice - 1] : -1;
+    int fd =
+        given >= 0 ? fcntl(given, F_DUPFD_CLOEXEC, 0) : open(slice->path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return ei_fail_errno(e, EI_INPUT_MISSING, errno, "cannot open %s", slice->path);
     b->open = true;

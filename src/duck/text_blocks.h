@@ -27,6 +27,8 @@ struct ei_text_block {
 
 /* The slices stay the caller's and must outlive the blocks. */
 struct ei_text_blocks *ei_text_blocks_create(Eider__V1__FileSlice *const *slices, size_t count);
+/* They are open already: the descriptor of each, or -1. The same holds for these. */
+void ei_text_blocks_opened(struct ei_text_blocks *b, const int *fds);
 void ei_text_blocks_destroy(struct ei_text_blocks *b); /* unmaps; NULL-safe */
 
 /* 1 and a block, 0 at the end, -1 and *e. */

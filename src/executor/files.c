@@ -26,7 +26,8 @@
 struct listing {
     struct ei_buf values; /* ('path', bytes, rows), ... */
     uint64_t files, bytes, rows;
-    int disk; /* a descriptor that syncfs() takes; -1: each file is flushed by itself */
+    int disk;     /* a descriptor that syncfs() takes; -1: each file is flushed by itself */
+    bool passing; /* the worker sends them on, and none is flushed */
 };
 
 /* Where syncfs() does for all files what fsync() does for one. It tells of errors since the
@@ -98,7 +99,7 @@ static int list_file(struct listing *l, const char *base, const char *relative,
         l->files >= FILES_MAX
             ? ei_fail(e, EI_LIMIT, "one task wrote more than %u files: partition by fewer values",
                       FILES_MAX)
-            : sync_file(path, l->disk < 0 || l->files < ALONE_MAX, &bytes, e);
+            : sync_file(path, !l->passing && (l->disk < 0 || l->files < ALONE_MAX), &bytes, e);
     free(path);
     if (rc != 0)
         return -1;
@@ -186,10 +187,13 @@ static int check_directory(const char *directory, struct ei_error *e) {
 
 int ei_task_write_files(struct run *r, duckdb_connection c, struct ei_error *e) {
     const Eider__V1__RunTask *m = r->m;
-    const Eider__V1__FileOutput *f = m->spec->files;
-    if (check_directory(f->directory, e) != 0)
+    Eider__V1__FileOutput output = *m->spec->files, *f = &output;
+    bool passing = m->local_output[0] != '\0';
+    f->directory = passing ? m->local_output : f->directory;
+    if ((passing ? ei_mkdirs(f->directory, 0700, e) : check_directory(f->directory, e)) != 0)
         return -1;
-    struct listing l = {.disk = f->tree ? open_disk(f->directory) : -1};
+    struct listing l = {.disk = f->tree && !passing ? open_disk(f->directory) : -1,
+                        .passing = passing};
     char *name = ei_asprintf("%" PRIu64 "-%u-%u-%u.tmp", m->id->job, m->id->stage, m->id->task,
                              m->id->attempt);
     char *path = ei_path_join(f->directory, name);

@@ -14,6 +14,7 @@
 #include "duck/table_facts.h"
 #include "executor/internal.h"
 #include "model/shelf.h"
+#include "text/mentions.h"
 
 #include <malloc.h>
 #include <stdlib.h>
@@ -143,8 +144,8 @@ static char *name_of(const struct hot *h, const Eider__V1__StageSpec *spec,
     bool grown;
     if (stat(s->path, &st) != 0 || ei_slice_check(s, &grown, &ignored) != 0 || grown)
         return NULL;
-    if (ei_is_shelved(s->path)) /* it never changes, but gets more links */
-        st.st_ctim = st.st_mtim;
+    if (ei_is_shelved(s->path)) /* its path says what is in it */
+        st = (struct stat){0};
     long long changed_ns = st.st_ctim.tv_sec * 1000000000LL + st.st_ctim.tv_nsec;
     if (!h->eager && changed_ns > ei_unix_ms() * 1000000 - EI_TABLE_SETTLE_NS)
         return NULL;

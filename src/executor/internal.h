@@ -5,7 +5,7 @@
  *   task.c   one task on one connection, in a slot's thread
  *   files.c  a task whose rows go into files for people
  *   cache.c  tables that CACHE TABLE keeps in memory
- *   hot.c    columns that are kept because they are read often; mentions.c, units.c help
+ *   hot.c    columns that are kept because they are read often; units.c helps
  *   reduce.c whether a task groups its rows before it sends them
  *   stacks.c where a task is now
  *   owner.c  whose it is: her account, and what she may see
@@ -124,10 +124,6 @@ bool ei_hot_bind(struct hot_lease *l, duckdb_connection c);
 bool ei_hot_missed(const struct hot_lease *l);
 void ei_hot_leave(struct hot_lease *l, uint64_t cpu_us); /* that the statement took */
 void ei_hot_count(const struct hot_lease *l, Eider__V1__TaskStats *stats); /* of a bound one */
-
-/* mentions.c. By column: the text names it; it compares it with a constant. */
-void ei_mentions_find(const char *sql, const Eider__V1__TableInput *in, bool *named,
-                      bool *compared);
 
 /* units.c. The caller frees *out, whose paths are the split's, and the name. */
 size_t ei_units_of(const Eider__V1__Split *split, Eider__V1__FileSlice **out);

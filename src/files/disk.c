@@ -16,19 +16,19 @@
 #define FOLDERS 256
 #define ONE_BY_ONE_MAX 8 /* blocks: for more the whole file system is flushed once */
 
-char *ei_block_path(const char *dir, const struct ei_block *b) {
+char *ei_block_path(const char *dir, const struct ei_file_block *b) {
     char name[EI_BLOCK_NAME];
     ei_block_name(b, name);
     return ei_asprintf("%s/%02x/%s", dir, (unsigned)(b->id % FOLDERS), name);
 }
 
-static char *sums_path(const char *dir, const struct ei_block *b) {
+static char *sums_path(const char *dir, const struct ei_file_block *b) {
     char *block = ei_block_path(dir, b), *path = ei_asprintf("%s.sum", block);
     free(block);
     return path;
 }
 
-static char *draft_path(const char *dir, uint64_t id) {
+char *ei_draft_path(const char *dir, uint64_t id) {
     return ei_asprintf("%s/new/%016" PRIx64, dir, id);
 }
 
@@ -40,9 +40,10 @@ static int flush(const char *path, int (*how)(int), struct ei_error *e) {
     return rc;
 }
 
-static void list_folder(const char *path, void (*each)(void *data, struct ei_block b), void *data) {
+static void list_folder(const char *path, void (*each)(void *data, struct ei_file_block b),
+                        void *data) {
     DIR *folder = opendir(path);
-    struct ei_block b;
+    struct ei_file_block b;
     struct stat st;
     for (const struct dirent *d; folder != NULL && (d = readdir(folder)) != NULL;)
         if (strlen(d->d_name) == EI_BLOCK_NAME - 1 && ei_block_parse(d->d_name, &b) &&
@@ -52,7 +53,7 @@ static void list_folder(const char *path, void (*each)(void *data, struct ei_blo
         (void)closedir(folder);
 }
 
-int ei_blocks_open(const char *dir, void (*each)(void *data, struct ei_block b), void *data,
+int ei_blocks_open(const char *dir, void (*each)(void *data, struct ei_file_block b), void *data,
                    struct ei_error *e) {
     bool fresh = access(dir, F_OK) != 0;
     int rc = 0;
@@ -83,7 +84,7 @@ void ei_drafts_tidy(const char *dir, int64_t older_s) {
 
 /* A fresh one is another file: who still writes into the one before harms nobody. */
 int ei_block_draft(const char *dir, uint64_t id, bool fresh, struct ei_error *e) {
-    char *path = draft_path(dir, id);
+    char *path = ei_draft_path(dir, id);
     if (fresh)
         (void)unlink(path);
     int fd = open(path, O_WRONLY | O_CLOEXEC | (fresh ? O_CREAT | O_EXCL : 0), 0600);
@@ -107,7 +108,7 @@ static int read_at(const char *path, int fd, void *to, size_t bytes, uint64_t at
     return n == (ssize_t)bytes ? 0 : unreadable(path, n < 0 ? errno : 0, e);
 }
 
-int ei_block_check(const char *path, const struct ei_block *b, struct ei_buf *sums,
+int ei_block_check(const char *path, const struct ei_file_block *b, struct ei_buf *sums,
                    struct ei_error *e) {
     char *chunk = ei_malloc(EI_MIN(b->bytes, EI_CHUNK_BYTES));
     int fd = open(path, O_RDONLY | O_CLOEXEC), rc = 0;
@@ -128,15 +129,16 @@ int ei_block_check(const char *path, const struct ei_block *b, struct ei_buf *su
     return rc;
 }
 
-static void begin_sums(const struct ei_block *b, struct ei_buf *sums) {
+static void begin_sums(const struct ei_file_block *b, struct ei_buf *sums) {
     char name[EI_BLOCK_NAME];
     ei_block_name(b, name);
     ei_buf_append(sums, name, sizeof name);
 }
 
-static int prepare(const char *dir, const struct ei_block *b, bool flushes, struct ei_error *e) {
+static int prepare(const char *dir, const struct ei_file_block *b, bool flushes,
+                   struct ei_error *e) {
     const struct timespec times[2] = {{EI_BLOCK_TIME_S, 0}, {EI_BLOCK_TIME_S, 0}};
-    char *draft = draft_path(dir, b->id), *beside = sums_path(dir, b);
+    char *draft = ei_draft_path(dir, b->id), *beside = sums_path(dir, b);
     struct ei_buf sums = {0};
     begin_sums(b, &sums);
     int rc = ei_block_check(draft, b, &sums, e);
@@ -152,8 +154,9 @@ static int prepare(const char *dir, const struct ei_block *b, bool flushes, stru
     return rc;
 }
 
-static int publish(const char *dir, const struct ei_block *b, bool flushes, struct ei_error *e) {
-    char *draft = draft_path(dir, b->id), *path = ei_block_path(dir, b);
+static int publish(const char *dir, const struct ei_file_block *b, bool flushes,
+                   struct ei_error *e) {
+    char *draft = ei_draft_path(dir, b->id), *path = ei_block_path(dir, b);
     int rc = rename(draft, path) == 0 ? 0 : ei_fail_errno(e, EI_IO, errno, "cannot make %s", path);
     char *bad = ei_asprintf("%s/bad%s", dir, strrchr(path, '/'));
     *strrchr(path, '/') = '\0';
@@ -169,7 +172,7 @@ static int publish(const char *dir, const struct ei_block *b, bool flushes, stru
 
 /* After a flush that failed the kernel has dropped the pages: the drafts go, and nobody tries
  * again. */
-int ei_blocks_seal(const char *dir, const struct ei_block *blocks, size_t count,
+int ei_blocks_seal(const char *dir, const struct ei_file_block *blocks, size_t count,
                    struct ei_error *e) {
     bool each = count <= ONE_BY_ONE_MAX;
     int rc = 0;
@@ -180,14 +183,14 @@ int ei_blocks_seal(const char *dir, const struct ei_block *blocks, size_t count,
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = publish(dir, &blocks[i], each, e);
     for (size_t i = 0; rc != 0 && i < count; i++) {
-        char *draft = draft_path(dir, blocks[i].id);
+        char *draft = ei_draft_path(dir, blocks[i].id);
         (void)unlink(draft);
         free(draft);
     }
     return rc == 0 && !each ? flush(dir, syncfs, e) : rc;
 }
 
-static int read_sums(const char *dir, const struct ei_block *b, struct ei_buf *sums,
+static int read_sums(const char *dir, const struct ei_file_block *b, struct ei_buf *sums,
                      struct ei_error *e) {
     char *path = sums_path(dir, b), name[EI_BLOCK_NAME];
     size_t bytes = EI_BLOCK_NAME + 4 * (size_t)((b->bytes + EI_CHUNK_BYTES - 1) / EI_CHUNK_BYTES);
@@ -210,7 +213,7 @@ static int read_sums(const char *dir, const struct ei_block *b, struct ei_buf *s
     return rc;
 }
 
-int ei_block_read(const char *dir, const struct ei_block *b, uint32_t at, uint32_t bytes,
+int ei_block_read(const char *dir, const struct ei_file_block *b, uint32_t at, uint32_t bytes,
                   struct ei_buf *out, struct ei_error *e) {
     char *path = ei_block_path(dir, b);
     struct ei_buf sums = {0};
@@ -233,7 +236,7 @@ int ei_block_read(const char *dir, const struct ei_block *b, uint32_t at, uint32
     return rc;
 }
 
-int ei_block_scrub(const char *dir, const struct ei_block *b, struct ei_error *e) {
+int ei_block_scrub(const char *dir, const struct ei_file_block *b, struct ei_error *e) {
     char *path = ei_block_path(dir, b);
     struct ei_buf kept = {0}, found = {0};
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -251,7 +254,7 @@ int ei_block_scrub(const char *dir, const struct ei_block *b, struct ei_error *e
     return rc;
 }
 
-void ei_block_remove(const char *dir, const struct ei_block *b, bool keep_as_bad) {
+void ei_block_remove(const char *dir, const struct ei_file_block *b, bool keep_as_bad) {
     char *path = ei_block_path(dir, b), *sums = sums_path(dir, b);
     char *bad = ei_asprintf("%s/bad%s", dir, strrchr(path, '/'));
     (void)(keep_as_bad ? rename(path, bad) : unlink(path));

@@ -26,20 +26,30 @@ int ei_files_request(struct ei_files *f, const char *address, const char *method
 typedef int (*ei_files_each)(void *data, struct json_object *file, struct ei_error *e);
 int ei_files_list(struct ei_files *f, const char *query, const char *path, ei_files_each each,
                   void *data, struct ei_error *e);
+int ei_files_keep(void *out, struct json_object *file, struct ei_error *e); /* such an `each` */
 typedef int (*ei_files_sink)(void *data, const char *bytes, size_t len, struct ei_error *e);
 int ei_files_to_fd(void *fd, const char *bytes, size_t len,
                    struct ei_error *e); /* a sink; fd: int * */
+int ei_files_to_buf(void *buf, const char *bytes, size_t len, struct ei_error *e);
 /* Of a file as it is listed with blocks=1. Right bytes or an error; another holder takes over where
  * one fails. */
 int ei_files_read(struct ei_files *f, struct json_object *file, uint64_t at, uint64_t bytes,
                   ei_files_sink sink, void *data, struct ei_error *e);
-int ei_files_read_block(struct ei_files *f, const struct ei_block *b, const char *signature,
+int ei_files_read_block(struct ei_files *f, const struct ei_file_block *b, const char *signature,
                         const char *const *holders, size_t count, uint64_t at, uint64_t end,
                         ei_files_sink sink, void *data, struct ei_error *e);
+/* Of a block as a superuser has it listed: the directory of a copy on this machine that can be
+ * read, for the caller to free; or NULL. */
+char *ei_files_block_here(struct json_object *block, const struct ei_file_block *b);
 const char *ei_files_text(struct json_object *o, const char *key); /* "" without it */
 int64_t ei_files_int(struct json_object *o, const char *key);
 
 /* ---- write.c ---- */
+/* A change of POST /v1/files, for the caller to add to. */
+struct json_object *ei_change(const char *kind, const char *path);
+struct json_object *ei_change_int(struct json_object *change, const char *key, int64_t value);
+struct json_object *ei_change_flag(struct json_object *change, const char *key, bool value);
+struct json_object *ei_change_text(struct json_object *change, const char *key, const char *value);
 /* Files on their way: all of them cost one flush on each worker, and one commit. */
 struct ei_upload { /* the first two are given, the rest begins as zeros */
     struct ei_files *files;
@@ -53,6 +63,9 @@ struct ei_upload { /* the first two are given, the rest begins as zeros */
 typedef ssize_t (*ei_files_source)(void *data, char *to, size_t room,
                                    struct ei_error *e); /* 0: the end */
 ssize_t ei_files_from_fd(void *fd, char *to, size_t room, struct ei_error *e);
+/* So many bytes; fewer only at the end. */
+int ei_files_fill(struct ei_buf *piece, size_t bytes, ei_files_source source, void *data,
+                  struct ei_error *e);
 /* change: {"change":"put","path":...} of POST /v1/files, which is taken. Nothing is seen before the
  * commit. */
 int ei_upload_add(struct ei_upload *u, struct json_object *change, ei_files_source source,

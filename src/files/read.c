@@ -1,6 +1,7 @@
 #include "base/mem.h"
 #include "files/files.h"
 #include "http/http.h"
+#include "files/disk.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -26,7 +27,7 @@ void ei_files_release(struct ei_files *f) {
     ei_map_release(&f->failed);
 }
 
-static int collect(void *data, const char *chunk, size_t n, struct ei_error *e) {
+int ei_files_to_buf(void *data, const char *chunk, size_t n, struct ei_error *e) {
     ei_buf_append(data, chunk, n);
     return 0;
 }
@@ -41,8 +42,9 @@ int ei_files_request(struct ei_files *f, const char *address, const char *method
                                           .silent_ms = SILENT_MS};
     if (c == NULL && ei_http_client_open(&c, &target, e) == 0)
         (void)ei_map_put(&f->links, address, c);
-    int status =
-        c != NULL ? ei_http_client_request(c, method, path, NULL, body, len, collect, out, e) : -1;
+    int status = c != NULL ? ei_http_client_request(c, method, path, NULL, body, len,
+                                                    ei_files_to_buf, out, e)
+                           : -1;
     if (status >= 300)
         (void)ei_http_answer_error(out->data != NULL ? out->data : "", out->len, status, e);
     if (status < 0)
@@ -74,6 +76,11 @@ int ei_files_list(struct ei_files *f, const char *query, const char *path, ei_fi
     return rc;
 }
 
+int ei_files_keep(void *out, struct json_object *file, struct ei_error *e) {
+    *(struct json_object **)out = json_object_get(file);
+    return 0;
+}
+
 int ei_files_to_fd(void *fd, const char *bytes, size_t len, struct ei_error *e) {
     return ei_write_all(*(int *)fd, bytes, len, e);
 }
@@ -97,7 +104,7 @@ static int read_piece(struct ei_files *f, const char *url, size_t bytes, const c
     return -1;
 }
 
-int ei_files_read_block(struct ei_files *f, const struct ei_block *b, const char *signature,
+int ei_files_read_block(struct ei_files *f, const struct ei_file_block *b, const char *signature,
                         const char *const *holders, size_t count, uint64_t at, uint64_t end,
                         ei_files_sink sink, void *data, struct ei_error *e) {
     char name[EI_BLOCK_NAME];
@@ -124,6 +131,43 @@ int ei_files_read_block(struct ei_files *f, const struct ei_block *b, const char
     return rc;
 }
 
+char *ei_files_block_here(struct json_object *block, const struct ei_file_block *b) {
+    struct json_object *holders = json_object_object_get(block, "holders");
+    for (size_t i = 0; i < json_object_array_length(holders); i++) {
+        struct json_object *holder = json_object_array_get_idx(holders, i);
+        const char *list = strcmp(ei_files_text(holder, "host_id"), ei_host_id()) == 0
+                               ? ei_files_text(holder, "directory")
+                               : "";
+        for (size_t n; (n = strcspn(list, "\n")) > 0; list += n + (list[n] != '\0')) {
+            char *directory = ei_strndup(list, n), *path = ei_block_path(directory, b);
+            bool there = access(path, R_OK) == 0;
+            free(path);
+            if (there)
+                return directory;
+            free(directory);
+        }
+    }
+    return NULL;
+}
+
+/* As far as a copy on this machine goes well; workers serve the rest. */
+static int read_here(struct json_object *block, const struct ei_file_block *b, uint64_t *at,
+                     uint64_t end, ei_files_sink sink, void *data, struct ei_error *e) {
+    char *directory = *at < end ? ei_files_block_here(block, b) : NULL;
+    struct ei_buf piece = {0};
+    int rc = 0;
+    for (; directory != NULL && rc == 0 && *at < end; ei_buf_clear(&piece)) {
+        uint64_t skip = *at % EI_CHUNK_BYTES, bytes = EI_MIN(end - *at, EI_CHUNK_BYTES - skip);
+        if (ei_block_read(directory, b, (uint32_t)(*at - skip), EI_CHUNK_BYTES, &piece, e) != 0)
+            break;
+        rc = sink(data, piece.data + skip, bytes, e);
+        *at += bytes;
+    }
+    ei_buf_release(&piece);
+    free(directory);
+    return rc;
+}
+
 int ei_files_read(struct ei_files *f, struct json_object *file, uint64_t at, uint64_t bytes,
                   ei_files_sink sink, void *data, struct ei_error *e) {
     struct json_object *blocks = json_object_object_get(file, "blocks");
@@ -136,14 +180,16 @@ int ei_files_read(struct ei_files *f, struct json_object *file, uint64_t at, uin
                            *at_hand = json_object_object_get(block, "holders");
         const char *holders[HOLDERS_MAX];
         size_t count = EI_MIN(json_object_array_length(at_hand), (size_t)HOLDERS_MAX);
-        struct ei_block b;
+        struct ei_file_block b;
         if (!ei_block_parse(ei_files_text(block, "name"), &b))
             return ei_fail(e, EI_CORRUPT, "the masters name no block");
         for (size_t k = 0; k < count; k++)
             holders[k] = ei_files_text(json_object_array_get_idx(at_hand, k), "address");
-        rc = ei_files_read_block(f, &b, ei_files_text(block, "signature"), holders, count,
-                                 EI_MAX(at, begin) - begin, EI_MIN(end - begin, (uint64_t)b.bytes),
-                                 sink, data, e);
+        uint64_t from = EI_MAX(at, begin) - begin, to = EI_MIN(end - begin, (uint64_t)b.bytes);
+        rc = read_here(block, &b, &from, to, sink, data, e);
+        if (rc == 0)
+            rc = ei_files_read_block(f, &b, ei_files_text(block, "signature"), holders, count, from,
+                                     to, sink, data, e);
         begin += b.bytes;
     }
     return rc;

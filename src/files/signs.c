@@ -9,16 +9,16 @@
 #define HEX "0123456789abcdef"
 #define PERMIT_HEAD 33
 
-void ei_block_name(const struct ei_block *b, char out[EI_BLOCK_NAME]) {
+void ei_block_name(const struct ei_file_block *b, char out[EI_BLOCK_NAME]) {
     (void)snprintf(out, EI_BLOCK_NAME, "%016" PRIx64 "-%08x-%08x", b->id, b->bytes, b->crc);
 }
 
-bool ei_block_parse(const char *name, struct ei_block *out) {
+bool ei_block_parse(const char *name, struct ei_file_block *out) {
     if (strspn(name, HEX) != 16 || name[16] != '-' || strspn(name + 17, HEX) != 8 ||
         name[25] != '-' || strspn(name + 26, HEX) != 8)
         return false;
-    *out = (struct ei_block){strtoull(name, NULL, 16), (uint32_t)strtoul(name + 17, NULL, 16),
-                             (uint32_t)strtoul(name + 26, NULL, 16)};
+    *out = (struct ei_file_block){strtoull(name, NULL, 16), (uint32_t)strtoul(name + 17, NULL, 16),
+                                  (uint32_t)strtoul(name + 26, NULL, 16)};
     return true;
 }
 

@@ -15,8 +15,9 @@
                        */
 #define EI_PERMIT 100 /* "FIRST.TIME.SIGNATURE" */
 
-void ei_block_name(const struct ei_block *b, char out[EI_BLOCK_NAME]);
-bool ei_block_parse(const char *name, struct ei_block *out); /* what follows it is not looked at */
+void ei_block_name(const struct ei_file_block *b, char out[EI_BLOCK_NAME]);
+bool ei_block_parse(const char *name,
+                    struct ei_file_block *out); /* what follows it is not looked at */
 
 /* A signature of "KIND TEXT". */
 void ei_sign(const char *key, const char *kind, const char *text, char out[EI_MARK_MAX]);

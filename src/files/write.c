@@ -14,6 +14,35 @@
 #define AGAIN_US INT64_C(30000000)
 #define PAUSE_US 100000
 
+struct json_object *ei_change_text(struct json_object *change, const char *key, const char *value) {
+    json_object_object_add(change, key, json_object_new_string(value));
+    return change;
+}
+
+struct json_object *ei_change_int(struct json_object *change, const char *key, int64_t value) {
+    json_object_object_add(change, key, json_object_new_int64(value));
+    return change;
+}
+
+struct json_object *ei_change_flag(struct json_object *change, const char *key, bool value) {
+    json_object_object_add(change, key, json_object_new_boolean(value));
+    return change;
+}
+
+struct json_object *ei_change(const char *kind, const char *path) {
+    return ei_change_text(ei_change_text(json_object_new_object(), "change", kind), "path", path);
+}
+
+int ei_files_fill(struct ei_buf *piece, size_t bytes, ei_files_source source, void *data,
+                  struct ei_error *e) {
+    ssize_t n = 0;
+    ei_buf_clear(piece);
+    char *to = ei_buf_reserve(piece, bytes);
+    while (piece->len < bytes && (n = source(data, to + piece->len, bytes - piece->len, e)) > 0)
+        piece->len += (size_t)n;
+    return n < 0 ? -1 : 0;
+}
+
 ssize_t ei_files_from_fd(void *fd, char *to, size_t room, struct ei_error *e) {
     ssize_t n;
     while ((n = read(*(int *)fd, to, room)) < 0 && errno == EINTR)
@@ -73,7 +102,7 @@ static int send_all(struct ei_upload *u, const char *method, const char *path,
                    u->why.text);
 }
 
-static int send_piece(struct ei_upload *u, struct ei_block *b, struct ei_error *e) {
+static int send_piece(struct ei_upload *u, struct ei_file_block *b, struct ei_error *e) {
     char *body = ei_asprintf("{\"copies\":%u}", u->copies);
     int rc = u->permit == NULL ? ask(u, "/v1/store/permit", body, &u->permit, e) : 0;
     free(body);
@@ -98,23 +127,21 @@ void ei_upload_change(struct ei_upload *u, struct json_object *change) {
 
 int ei_upload_add(struct ei_upload *u, struct json_object *change, ei_files_source source,
                   void *data, struct ei_error *e) {
-    struct ei_block b = {0};
+    struct ei_file_block b = {0};
     struct ei_buf names = {0};
     int64_t count = 0;
     int rc = 0;
-    for (ssize_t n = 1; rc == 0 && n > 0;) {
+    for (bool more = true; rc == 0 && more;) {
         char name[EI_BLOCK_NAME];
-        ei_buf_clear(&u->piece);
-        char *piece = ei_buf_reserve(&u->piece, EI_PIECE_BYTES);
-        while (u->piece.len < EI_PIECE_BYTES &&
-               (n = source(data, piece + u->piece.len, EI_PIECE_BYTES - u->piece.len, e)) > 0)
-            u->piece.len += (size_t)n;
-        rc = n < 0 ? -1 : u->piece.len > 0 ? send_piece(u, &b, e) : 0;
-        if (b.bytes == EI_BLOCK_BYTES_MAX || (n == 0 && b.bytes > 0)) {
+        rc = ei_files_fill(&u->piece, EI_PIECE_BYTES, source, data, e);
+        more = u->piece.len == EI_PIECE_BYTES;
+        if (rc == 0 && u->piece.len > 0)
+            rc = send_piece(u, &b, e);
+        if (b.bytes == EI_FILE_BLOCK_BYTES_MAX || (!more && b.bytes > 0)) {
             ei_block_name(&b, name);
             ei_buf_printf(&names, "%s\n", name);
             count++;
-            b = (struct ei_block){0};
+            b = (struct ei_file_block){0};
         }
     }
     if (rc == 0) {

@@ -53,6 +53,7 @@ struct ei_gateway {
     char place[300], *host;  /* where it listens */
     const char *name, *master_address, *data_dir, *pki_dir, *listen, *tokens, *socket_path;
     char *tables_dir;
+    bool tables_given;
     int ready_fd;
     const char *spark_port; /* NULL: nobody is served there */
     struct ei_spark_door *spark;

@@ -139,6 +139,8 @@ static int open_queries(struct ei_gateway *g, struct ei_error *e) {
                                       .tls = g->tls,
                                       .data_dir = g->data_dir,
                                       .tables_dir = g->tables_dir,
+                                      .tables_shared =
+                                          g->tables_given || getenv("EIDER_STORE") != NULL,
                                       .pki_dir = g->pki_dir,
                                       .incarnation = g->incarnation,
                                       .sequence = &g->sequence,
@@ -314,6 +316,7 @@ int ei_gateway_main(int argc, char **argv) {
     g.loop = &loop;
     g.incarnation = ei_random_u64();
     struct ei_error e = {0};
+    g.tables_given = g.tables_dir != NULL;
     if (g.tables_dir == NULL) { /* beside the gateway's own directory */
         char *beside = ei_path_join(g.data_dir, "../tables");
         g.tables_dir = ei_path_absolute(beside, "/");

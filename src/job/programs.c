@@ -157,8 +157,7 @@ int64_t ei_task_index(const struct ei_job *job, uint32_t stage, uint32_t task) {
     const Eider__V1__StageSpec *s = job->spec != NULL ? job->spec->stages[stage] : NULL;
     if (s == NULL || s->command == NULL)
         return task;
-    return s->n_splits > 0 ? s->splits[task]->index
-                           : s->command->first_index + (int64_t)task * s->command->index_step;
+    return ei_command_index(s->command, s->n_splits > 0 ? s->splits[task] : NULL, task);
 }
 
 bool ei_task_of_index(const struct ei_job *job, uint32_t stage, int64_t index, uint32_t *task) {

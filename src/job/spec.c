@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "model/shelf.h"
 
 #include <string.h>
 
@@ -155,7 +156,7 @@ static int check_command(const Eider__V1__StageSpec *s, struct ei_error *e) {
     if (s->n_tables > 0 || (s->n_exchanges > 0 && s->records == NULL) ||
         or_empty(s->sql)[0] != '\0')
         return ei_fail(e, EI_INVALID, "it has both a program and a query");
-    if (or_empty(c->output_directory)[0] != '\0' && c->output_directory[0] != '/')
+    if (or_empty(c->output_directory)[0] != '\0' && !ei_is_absolute(c->output_directory))
         return ei_fail(e, EI_INVALID, "its output directory is not absolute");
     if (s->claim != NULL && s->claim->cores > EI_WORKER_CORES_MAX)
         return ei_fail(e, EI_LIMIT, "a task cannot have %u cores, the limit is %d", s->claim->cores,

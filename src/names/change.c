@@ -7,6 +7,8 @@
 #define STICKY 01000
 #define HOMES "/user/"
 
+const char *const EI_NAME_FLAGS[] = {"parents", "replace", "deep", "again"};
+
 struct changing {
     struct ei_names *n;
     const struct ei_names_user *who;
@@ -106,6 +108,11 @@ static struct ei_name *create(const struct changing *x, const struct ei_name *pa
     at->group = parent != NULL ? parent->group : ei_names_person(x->n, "supergroup", 10);
     at->mode = (uint16_t)(mode & 01777);
     at->changed_ms = at->read_ms = x->now_ms;
+    if (parent != NULL && (ei_name_is_hidden(parent) ||
+                           (parent->parent == NULL && strcmp(name, EI_NAMES_OWN) == 0))) {
+        at->owner = ei_names_person(x->n, EI_NAMES_ITSELF, strlen(EI_NAMES_ITSELF));
+        at->mode = 0711;
+    }
     return at;
 }
 
@@ -132,8 +139,9 @@ static int exists(const struct changing *x, const char *path) {
 static int make_directory(const struct changing *x, const struct way *w) {
     char name[EI_NAME_BYTES_MAX + 1];
     if (w->missing == 0)
-        return w->at->sums != NULL && (x->c->flags & EI_NAME_PARENTS) != 0 ? 0
-                                                                           : exists(x, x->c->path);
+        return w->at->sums != NULL && (x->c->flags & (EI_NAME_PARENTS | EI_NAME_AGAIN)) != 0
+                   ? 0
+                   : exists(x, x->c->path);
     if (check_new(x, x->c->path, w) != 0 || check_quotas(x, w->at, w->missing, 0, NULL) != 0)
         return -1;
     struct ei_name *parent = make_parents(x, w, name);
@@ -163,8 +171,8 @@ static int64_t check_blocks(const struct changing *x, uint32_t before) {
                        "`%s': a file has %d blocks at most, one for each append: copy it", c->path,
                        EI_FILE_BLOCKS_MAX);
     for (uint32_t i = 0; i < c->block_count; i++) {
-        const struct ei_block *b = &c->blocks[i];
-        if (b->bytes == 0 || b->bytes > EI_BLOCK_BYTES_MAX || (i > 0 && b->id <= b[-1].id) ||
+        const struct ei_file_block *b = &c->blocks[i];
+        if (b->bytes == 0 || b->bytes > EI_FILE_BLOCK_BYTES_MAX || (i > 0 && b->id <= b[-1].id) ||
             ei_map_get_u64(&x->n->blocks, b->id) != NULL)
             return ei_fail(x->e, EI_INVALID, "`%s': its blocks are not new ones, in order",
                            c->path);
@@ -257,6 +265,20 @@ static unsigned height(const struct ei_name *at) {
     return most;
 }
 
+static int may_replace(const struct changing *x, const struct ei_name *at,
+                       const struct ei_name *old) {
+    if ((x->c->flags & EI_NAME_REPLACE) == 0 || (old->sums == NULL) != (at->sums == NULL) ||
+        (old->sums != NULL && old->count > 0 && (x->c->flags & EI_NAME_DEEP) == 0) ||
+        is_below(at, old))
+        return exists(x, x->c->text);
+    return may_take(x, old) != 0 ? -1 : may_empty(x, old);
+}
+
+static bool was_renamed(const struct changing *x) {
+    return x->c->kind == EI_NAME_RENAME && (x->c->flags & EI_NAME_AGAIN) != 0 &&
+           ei_names_find(x->n, x->who, x->c->text, NULL) != NULL;
+}
+
 /* With EI_NAME_DEEP it goes to the trash, which is emptied without asking again who may. */
 static int rename_name(const struct changing *x, const struct way *from) {
     char name[EI_NAME_BYTES_MAX + 1];
@@ -266,20 +288,30 @@ static int rename_name(const struct changing *x, const struct way *from) {
     if (may_take(x, at) != 0 || find_way(x, x->c->text, &to) != 0 ||
         ((x->c->flags & EI_NAME_DEEP) != 0 && may_empty(x, at) != 0))
         return -1;
-    if (to.missing == 0)
-        return exists(x, x->c->text);
+    struct ei_name *old = to.missing == 0 ? to.at : NULL;
+    if (old != NULL && may_replace(x, at, old) != 0)
+        return -1;
     if (is_below(to.at, at))
         return ei_fail(x->e, EI_INVALID, "`%s' to `%s': is a subdirectory of itself", x->c->path,
                        x->c->text);
     if (to.depth > from->depth && to.depth + height(at) > EI_NAMES_DEPTH_MAX)
         return ei_fail(x->e, EI_LIMIT, "`%s': a path has %d names at most", x->c->text,
                        EI_NAMES_DEPTH_MAX);
+    if (old != NULL) {
+        s.names -= ei_name_sums(old).names;
+        s.space -= ei_name_sums(old).space;
+        to = (struct way){old->parent, old->name, 1, to.depth, false};
+    }
     if (check_new(x, x->c->text, &to) != 0 ||
         check_quotas(x, to.at, s.names + to.missing - 1, s.space, at) != 0)
         return -1;
     at->parent->changed_ms = x->now_ms;
     ei_name_detach(at);
     struct ei_name *parent = make_parents(x, &to, name);
+    if (old != NULL) {
+        ei_name_detach(old);
+        ei_name_destroy(x->n, old);
+    }
     free(at->name);
     at->name = ei_strdup(name);
     ei_name_attach(parent, at);
@@ -349,6 +381,7 @@ static int format(const struct changing *x) {
         return ei_fail(x->e, EI_INVALID, "this is no key of a store");
     memcpy(x->n->key, x->c->text, EI_STORE_KEY_BYTES);
     x->n->root = create(x, NULL, "", true, 0755);
+    ei_name_attach(x->n->root, create(x, x->n->root, EI_NAMES_OWN, true, 0));
     return 0;
 }
 
@@ -393,6 +426,6 @@ int ei_names_change(struct ei_names *n, const struct ei_names_user *who, int64_t
     return c->kind == EI_NAME_MKDIR    ? make_directory(&x, &w)
            : c->kind == EI_NAME_PUT    ? put(&x, &w)
            : c->kind == EI_NAME_APPEND ? append(&x, &w)
-           : w.missing > 0             ? ei_name_missing(c->path, e)
+           : w.missing > 0             ? (was_renamed(&x) ? 0 : ei_name_missing(c->path, e))
                                        : change_existing(&x, &w);
 }

@@ -26,7 +26,7 @@ static const char *get_text(struct ei_reader *r) {
     return r->bad ? "" : text;
 }
 
-static void put_blocks(struct ei_buf *out, const struct ei_block *blocks, uint32_t count) {
+static void put_blocks(struct ei_buf *out, const struct ei_file_block *blocks, uint32_t count) {
     ei_put_int(out, count, 4);
     for (uint32_t i = 0; i < count; i++) {
         ei_put_int(out, blocks[i].id, 8);
@@ -41,8 +41,8 @@ static uint32_t get_count(struct ei_reader *r) {
     return r->bad ? 0 : count;
 }
 
-static struct ei_block get_block(struct ei_reader *r) {
-    struct ei_block b = {.id = ei_get_int(r, 8)};
+static struct ei_file_block get_block(struct ei_reader *r) {
+    struct ei_file_block b = {.id = ei_get_int(r, 8)};
     b.bytes = (uint32_t)ei_get_int(r, 4);
     b.crc = (uint32_t)ei_get_int(r, 4);
     return b;
@@ -76,7 +76,7 @@ static int apply_one(struct ei_names *n, const struct ei_names_user *who, int64_
     c.a = (int64_t)ei_get_int(r, 8);
     c.b = (int64_t)ei_get_int(r, 8);
     c.block_count = get_count(r);
-    struct ei_block *blocks = ei_calloc(c.block_count + 1, sizeof *blocks);
+    struct ei_file_block *blocks = ei_calloc(c.block_count + 1, sizeof *blocks);
     for (uint32_t i = 0; i < c.block_count; i++)
         blocks[i] = get_block(r);
     c.blocks = blocks;
@@ -165,7 +165,7 @@ static struct ei_name *get_name(struct ei_names *n, struct ei_reader *r,
             ei_name_attach(at, child);
             continue;
         }
-        struct ei_block block = get_block(r);
+        struct ei_file_block block = get_block(r);
         r->bad = r->bad || ei_map_get_u64(&n->blocks, block.id) != NULL;
         ei_name_add_block(n, at, block);
     }

@@ -13,12 +13,17 @@
 #define EI_NAME_BYTES_MAX 255
 #define EI_NAMES_DEPTH_MAX 200
 #define EI_FILE_BLOCKS_MAX 10000
-#define EI_BLOCK_BYTES_MAX (1u << 30)
+#define EI_FILE_BLOCK_BYTES_MAX (1u << 30)
 #define EI_COPIES_MAX 7
 #define EI_COPIES_USUAL 3
 #define EI_STORE_KEY_BYTES 65
+#define EI_NO_STORE "this cluster has no replicated store: `eider store create` makes it"
+/* A trash whose read_ms is no time, but this much at most, keeps things for so long. */
+#define EI_TRASH_MS_MAX INT64_C(100000000000)
+#define EI_NAMES_OWN ".eider"     /* in the root: tables, and what jobs are writing */
+#define EI_NAMES_ITSELF "(eider)" /* owns them; no person has such a name */
 
-struct ei_block { /* it never changes */
+struct ei_file_block { /* it never changes */
     uint64_t id;
     uint32_t bytes, crc;
 };
@@ -35,7 +40,7 @@ struct ei_name {
     int64_t changed_ms, read_ms; /* read_ms: as it was made or set */
     uint32_t count, capacity;    /* of: */
     union {
-        struct ei_block *blocks;
+        struct ei_file_block *blocks;
         struct ei_name **children; /* by name */
     };
     struct ei_name_sums *sums; /* NULL: it is a file */
@@ -69,6 +74,7 @@ struct ei_name *ei_names_find(const struct ei_names *n, const struct ei_names_us
 /* Where a child of this name is, or would be. */
 uint32_t ei_name_rank(const struct ei_name *directory, const char *name);
 struct ei_name *ei_name_child(const struct ei_name *directory, const char *name);
+bool ei_name_is_hidden(const struct ei_name *at); /* from lists and patterns */
 void ei_name_path(const struct ei_name *at, struct ei_buf *out);
 struct ei_name_sums ei_name_sums(const struct ei_name *at); /* of a file, too */
 /* What matches *, ?, [a-z], {a,b} and **, in order; a path that is there is no pattern. `each` may
@@ -76,6 +82,11 @@ struct ei_name_sums ei_name_sums(const struct ei_name *at); /* of a file, too */
 typedef int (*ei_names_each)(void *data, const struct ei_name *at, struct ei_error *e);
 int ei_names_match(const struct ei_names *n, const struct ei_names_user *who, const char *pattern,
                    ei_names_each each, void *data, struct ei_error *e);
+/* Each pattern without braces that this one stands for. */
+int ei_braces_expand(const char *pattern,
+                     int (*each)(void *data, const char *one, struct ei_error *e), void *data,
+                     struct ei_error *e);
+bool ei_pattern_fits(const char *pattern, const char *path); /* one without braces */
 
 /* ---- changing ---- */
 /* X(name, number in the log, word of REST) */
@@ -96,14 +107,17 @@ enum ei_name_change_kind {
     EI_NAME_CHANGES(X)
 #undef X
 };
-enum { EI_NAME_PARENTS = 1, EI_NAME_REPLACE = 2, EI_NAME_DEEP = 4 };
+/* REPLACE: what is there goes, a directory with something in it only with DEEP. AGAIN: a rename or
+ * mkdir that was made before is no failure. */
+enum { EI_NAME_PARENTS = 1, EI_NAME_REPLACE = 2, EI_NAME_DEEP = 4, EI_NAME_AGAIN = 8 };
+extern const char *const EI_NAME_FLAGS[4]; /* their words of REST, by bit */
 
 struct ei_name_change {
     enum ei_name_change_kind kind;
     unsigned flags;
     const char *path, *text; /* text may be NULL */
     int64_t a, b;
-    const struct ei_block *blocks;
+    const struct ei_file_block *blocks;
     uint32_t block_count;
 };
 /* An entry of the log: who asks, and changes, each of which is made whole or not at all. */

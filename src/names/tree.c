@@ -112,7 +112,7 @@ void ei_name_detach(struct ei_name *child) {
     child->parent = NULL;
 }
 
-void ei_name_add_block(struct ei_names *n, struct ei_name *file, struct ei_block block) {
+void ei_name_add_block(struct ei_names *n, struct ei_name *file, struct ei_file_block block) {
     file->blocks = ei_realloc(file->blocks, (file->count + 1) * sizeof *file->blocks);
     file->blocks[file->count++] = block;
     (void)ei_map_put_u64(&n->blocks, block.id, file);

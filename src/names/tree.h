@@ -11,7 +11,7 @@ const char *ei_names_person(struct ei_names *n, const char *name, size_t len);
 void ei_name_attach(struct ei_name *directory, struct ei_name *child);
 void ei_name_detach(struct ei_name *child);
 void ei_name_add_block(struct ei_names *n, struct ei_name *file,
-                       struct ei_block block); /* a detached one */
+                       struct ei_file_block block); /* a detached one */
 bool ei_name_is_valid(const char *name, size_t len);
 /* The next name of a path into `out`; false at its end, or with *at NULL if that is too long. */
 bool ei_path_next(const char **at, char out[EI_NAME_BYTES_MAX + 1]);

@@ -1,6 +1,7 @@
 #include "os/os.h"
 
 #include "base/mem.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -189,6 +190,11 @@ char *ei_path_join(const char *a, const char *b) {
 
 char *ei_path_absolute(const char *path, const char *cwd) {
     char *own_cwd = NULL;
+    size_t len = strlen(path);
+    while (ei_is_far(path) && len > ei_uri_prefix(path) + 1 && path[len - 1] == '/')
+        len--;
+    if (ei_is_far(path))
+        return ei_strndup(path, len);
     if (path[0] != '/' && cwd == NULL) {
         own_cwd = getcwd(NULL, 0);
         cwd = own_cwd == NULL ? "/" : own_cwd;

@@ -2,6 +2,7 @@
 #include "query/engine.h"
 #include "base/mem.h"
 #include "os/os.h"
+#include "query/rights.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -18,11 +19,14 @@ static int empty_data_dir(const struct ei_query_host *h, struct ei_error *e) {
 }
 
 static void open_shelf(struct ei_query_host *h, const char *pki_dir) {
-    char *directory = ei_path_join(h->data_dir, "shelf"), *ca = ei_path_join(pki_dir, "ca.crt");
+    char *directory = ei_path_join(h->data_dir, "shelf"), *accounts = ei_rights_accounts(h),
+         *ca = pki_dir != NULL ? ei_path_join(pki_dir, "ca.crt") : NULL;
     struct ei_error e;
-    h->shelf = ei_shelf_create(directory, ca);
-    if (ei_shelf_know(h->shelf, "", "", &e) != 0 || ei_open_as(directory, EI_SHELF_FD, &e) != 0) {
-        ei_log(EI_LOG_WARN, "statements cannot read the replicated store: %s", e.text);
+    h->agent = ei_agent_create(ca, accounts);
+    free(accounts);
+    if (ca != NULL && (ei_shelf_create(&h->shelf, directory, h->agent, &e) != 0 ||
+                       ei_open_as(directory, EI_SHELF_FD, &e) != 0)) {
+        ei_log(EI_LOG_WARN, "statements cannot read URIs: %s", e.text);
         ei_shelf_destroy(h->shelf);
         h->shelf = NULL;
     }
@@ -31,8 +35,7 @@ static void open_shelf(struct ei_query_host *h, const char *pki_dir) {
 }
 
 void ei_query_host_store(struct ei_query_host *h, const char *key, const char *master) {
-    if (h->shelf != NULL)
-        (void)ei_shelf_know(h->shelf, key, master, NULL);
+    ei_agent_know(h->agent, key, master);
 }
 
 int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_options *o,
@@ -43,6 +46,7 @@ int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_op
         .tls = o->tls,
         .data_dir = o->data_dir,
         .tables_dir = o->tables_dir,
+        .tables_shared = o->tables_shared,
         .incarnation = o->incarnation,
         .sequence = o->sequence,
         .before_each = o->before_each,
@@ -52,8 +56,7 @@ int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_op
     ei_own_find(&h->own, o->data_dir, o->pki_dir, o->tables_dir);
     if (empty_data_dir(h, e) != 0 || ei_host_duck_open(h, e) != 0)
         return -1;
-    if (o->pki_dir != NULL)
-        open_shelf(h, o->pki_dir);
+    open_shelf(h, o->pki_dir);
     ei_graves_start(h);
     return 0;
 }
@@ -74,6 +77,7 @@ void ei_query_host_close(struct ei_query_host *h) {
     if (h->shelf != NULL)
         (void)close(EI_SHELF_FD);
     ei_shelf_destroy(h->shelf);
+    ei_agent_destroy(h->agent);
     free(h);
 }
 

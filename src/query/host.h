@@ -13,6 +13,7 @@ struct ei_query_host_options {
     struct ei_tls *tls;     /* to workers, for results */
     const char *data_dir;   /* for this alone: it is emptied first */
     const char *tables_dir; /* of the tables that Eider keeps; all gateways share it */
+    bool tables_shared;     /* also where there is a replicated store */
     const char *pki_dir;    /* no statement may look into it; or NULL */
     uint64_t incarnation;   /* the masters know each job by this and a number, which is counted */
     uint64_t *sequence;     /* here, also by others who submit jobs */

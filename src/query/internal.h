@@ -38,7 +38,9 @@ struct ei_query_host { /* host.h */
     struct ei_tls *tls;
     const char *data_dir, *tables_dir;
     struct ei_own own;
+    struct ei_agent *agent;
     struct ei_shelf *shelf; /* or NULL */
+    bool tables_shared;     /* new ones go to tables_dir, also where there is a store */
     struct ei_conn *master; /* NULL: there is none */
     bool registered;        /* it takes jobs */
     bool commits;           /* it knows jobs that end with a FileCommit */
@@ -122,7 +124,10 @@ struct ei_write {
     char *staging; /* NULL until begun */
     char *note;    /* a file of the gateway's that names `staging`: a next life removes it */
     char *claim;   /* claim.c: of a job that any gateway may commit; NULL: it is ours alone */
-    bool settled;  /* committed, or nothing left to remove */
+    struct ei_agent *agent; /* with these two: who writes, where the target is a URI */
+    char *user;
+    bool super;
+    bool settled; /* committed, or nothing left to remove */
     uint64_t rows, bytes, files;
 };
 struct ei_written { /* one file of a task, as the executor listed it */
@@ -161,7 +166,34 @@ int ei_slip_read(const char *path, size_t max_bytes, struct ei_buf *out, struct 
 /* Of a file that a task wrote and that is not here. */
 int ei_write_unseen(const char *path, struct ei_error *e);
 
+/* For far.c. */
+void ei_write_choose(struct ei_write *w,
+                     struct ei_written_list *l); /* counts them; empty ones go */
+char *ei_write_name(const struct ei_write *w, const struct ei_written *f, size_t number);
+bool ei_write_is_data(const char *name, mode_t mode);
+int ei_write_refuse(const struct ei_write *w, bool directory, bool empty,
+                    struct ei_error *e); /* what is there */
+int ei_write_not_data(const char *directory, const char *name, struct ei_error *e);
+
+/* ---- far.c: the same where the target is a URI ---- */
+int ei_far_write_begin(struct ei_write *w, bool submitted, struct ei_error *e);
+int ei_far_write_commit(struct ei_write *w, struct ei_written_list *l, ei_write_extra extra,
+                        void *data, struct ei_error *e);
+void ei_far_write_abandon(const struct ei_write *w);
+bool ei_far_claim_end(const struct ei_write *w);
+
+/* ---- kept.c: files of tables, in a directory or in the store ---- */
+int ei_kept_read(struct ei_agent *a, const char *path, size_t max_bytes, struct ei_buf *out,
+                 struct ei_error *e); /* EI_NOT_FOUND: it is not there */
+int ei_kept_write(struct ei_agent *a, const char *path, const char *text, struct ei_error *e);
+bool ei_kept_exists(struct ei_agent *a, const char *path);
+void ei_kept_remove(struct ei_agent *a, const char *path);
+/* Those whose names begin so, and that were written before then; but for one. */
+void ei_kept_remove_old(struct ei_agent *a, const char *directory, const char *first,
+                        int64_t before_ms, const char *but);
+
 /* ---- claim.c: a commit that any gateway may go on with; in a work lane ---- */
+char *ei_claim_list(const struct ei_written_list *l); /* as ei_output_parse reads it */
 int ei_claim_create(const char *staging, struct ei_error *e);
 /* For w: nobody else goes on. The first one's list of files stands, and takes the place of *l. */
 int ei_claim_take(const struct ei_write *w, struct ei_written_list *l, struct ei_error *e);
@@ -177,13 +209,15 @@ struct ei_manifest { /* a list of files */
     struct json_object *json, *files; /* files belongs to json */
     struct ei_plan_schema columns;
 };
-int ei_manifest_read(const char *path, struct ei_manifest *out, struct ei_error *e);
+int ei_manifest_read(const struct ei_query_host *h, const char *path, struct ei_manifest *out,
+                     struct ei_error *e);
 void ei_manifest_release(struct ei_manifest *m);
 char *ei_manifest_list(const struct ei_manifest *m); /* ['/a','/b'] for read_parquet */
 /* The type that a column of such a table has in its files; NULL: it cannot be kept. */
 const char *ei_table_stored_as(const char *type);
 
 struct ei_table_write {
+    const struct ei_query_host *host;
     const char *name, *token, *directory; /* borrowed: of the entry and of the ei_write */
     struct ei_plan_schema columns;        /* of the table */
     struct ei_written_list files;         /* new ones, their final names */
@@ -284,7 +318,8 @@ int ei_define(const struct ei_prepare_input *in, struct ei_binder *b, const stru
 /* Adds the stage that ends it, which any gateway can do. In a work lane. */
 int ei_commit_attach(const struct ei_prepare_input *in, struct ei_prepared *p, struct ei_error *e);
 /* From that stage, as if this gateway had planned it. */
-void ei_commit_restore(const Eider__V1__FileCommit *m, struct ei_prepared *out);
+void ei_commit_restore(const struct ei_query_host *h, const Eider__V1__FileCommit *m,
+                       struct ei_prepared *out);
 
 /* ---- pivot.c ---- */
 /* For a PIVOT that does not name the values of its columns, a query that does: its one cell is the
@@ -316,8 +351,9 @@ int ei_describe(const struct ei_prepare_input *in, duckdb_connection c, const ch
 bool ei_describe_typeless(const char *sql);
 
 /* ---- graves.c: files that go when no job needs them ---- */
-int ei_grave_mark(const char *directory, struct ei_error *e); /* of a dropped table */
-bool ei_grave_is_marked(const char *directory);
+int ei_grave_mark(const struct ei_query_host *h, const char *directory,
+                  struct ei_error *e); /* of a dropped table */
+bool ei_grave_is_marked(const struct ei_query_host *h, const char *directory);
 void ei_graves_start(struct ei_query_host *h);
 void ei_graves_stop(struct ei_query_host *h);
 

@@ -12,20 +12,29 @@
 
 #define LOOKED_AT_MAX 64
 
+/* Where workers have it: beside their directories. One that joined has its own deeper. */
+char *ei_rights_accounts(const struct ei_query_host *h) {
+    char *table = ei_path_join(h->data_dir, "../accounts"),
+         *joined = ei_path_join(h->data_dir, "../../accounts");
+    bool deeper = access(table, F_OK) != 0 && access(joined, F_OK) == 0;
+    free(deeper ? table : joined);
+    return deeper ? joined : table;
+}
+
+struct ei_agent_user ei_rights_in_store(const struct ei_prepare_input *in) {
+    return (struct ei_agent_user){in->user, in->who.access == EI_ACCESS_ADMIN &&
+                                                (in->user == NULL || in->who.user == NULL ||
+                                                 strcmp(in->user, in->who.user) == 0)};
+}
+
 int ei_rights_find(const struct ei_query_host *h, const char *user, struct ei_rights *out,
                    struct ei_error *e) {
     out->others = false;
     if (geteuid() != 0 || user == NULL)
         return 0;
-    /* Where workers have it: beside their directories. One that joined has its own deeper. */
-    char *table = ei_path_join(h->data_dir, "../accounts"),
-         *joined = ei_path_join(h->data_dir, "../../accounts");
-    const char *found = access(table, F_OK) == 0    ? table
-                        : access(joined, F_OK) == 0 ? joined
-                                                    : NULL;
-    int rc = ei_account_map(found, NULL, user, &out->account, e);
+    char *table = ei_rights_accounts(h);
+    int rc = ei_account_map(access(table, F_OK) == 0 ? table : NULL, NULL, user, &out->account, e);
     free(table);
-    free(joined);
     out->others = rc == 0 && out->account.uid != 0;
     return rc;
 }
@@ -54,24 +63,42 @@ static int check(const struct ei_rights *r, const Eider__V1__Split *files, struc
 }
 
 struct shelving {
-    const struct ei_prepare_input *in;
+    struct ei_shelf *shelf;
+    struct ei_agent_user who;
     const struct ei_rights *rights;
+    struct ei_buf paths; /* that are held */
 };
-
-static int add_path(void *paths, const char *path, struct ei_error *e) {
-    ei_buf_append(paths, path, strlen(path) + 1);
-    return 0;
-}
 
 /* The store has owners of its own, and the shelf is ours. */
 static int shelve(void *data, const char *pattern, struct ei_buf *paths, struct ei_error *e) {
-    const struct shelving *s = data;
-    const struct ei_asker *who = &s->in->who;
+    struct shelving *s = data;
     ei_rights_return(s->rights);
-    int rc = ei_shelf_find(s->in->host->shelf, who->user != NULL ? who->user : "",
-                           who->access == EI_ACCESS_ADMIN, pattern, add_path, paths, e);
+    int rc = ei_shelf_find(s->shelf, s->who, pattern, paths, e);
+    ei_buf_append(&s->paths, paths->data, paths->len);
     ei_rights_take(s->rights);
     return rc;
+}
+
+static int fetch(void *data, bool footers, struct ei_error *e) {
+    const struct shelving *s = data;
+    struct ei_shelf_want *wants = NULL;
+    size_t count = 0, capacity = 0;
+    for (size_t at = 0; at < s->paths.len; at += strlen(s->paths.data + at) + 1) {
+        EI_GROW(wants, count, capacity);
+        wants[count++] = (struct ei_shelf_want){
+            s->paths.data + at, footers ? EI_SHELF_FOOTER : EI_SHELF_BYTES, .held = true};
+    }
+    ei_rights_return(s->rights);
+    int rc = ei_shelf_fill(s->shelf, s->who.name, wants, count, e);
+    ei_rights_take(s->rights);
+    free(wants);
+    return rc;
+}
+
+static void let_go(struct shelving *s) {
+    for (size_t at = 0; at < s->paths.len; at += strlen(s->paths.data + at) + 1)
+        ei_shelf_let_go(s->shelf, s->paths.data + at);
+    ei_buf_release(&s->paths);
 }
 
 static void place_splits(struct ei_shelf *shelf, const struct ei_table_facts *facts) {
@@ -99,9 +126,10 @@ int ei_rights_load(const struct ei_prepare_input *in, bool hers, duckdb_connecti
     if ((*files == NULL && ei_host_connect(h, files, e) != 0) ||
         ei_rights_find(h, hers ? in->user : NULL, &r, e) != 0)
         return -1;
-    struct shelving shelving = {in, &r};
+    struct shelving shelving = {h->shelf, hers ? ei_rights_in_store(in) : EI_AGENT_ITSELF, &r};
     struct ei_table_call whole = *call;
     whole.shelve = h->shelf != NULL ? shelve : NULL;
+    whole.fetch = h->shelf != NULL ? fetch : NULL;
     whole.shelve_data = &shelving;
     ei_rights_take(&r);
     int rc = bytes == 0
@@ -115,6 +143,7 @@ int ei_rights_load(const struct ei_prepare_input *in, bool hers, duckdb_connecti
         rc = -1;
     }
     ei_rights_return(&r);
+    let_go(&shelving);
     return rc;
 }
 

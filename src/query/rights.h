@@ -10,6 +10,9 @@ struct ei_rights {
     struct ei_account account;
     bool others; /* than this process's: else nothing is to be done */
 };
+char *
+ei_rights_accounts(const struct ei_query_host *h); /* its table, if it has one; the caller frees */
+struct ei_agent_user ei_rights_in_store(const struct ei_prepare_input *in);
 /* user NULL: this process's own. */
 int ei_rights_find(const struct ei_query_host *h, const char *user, struct ei_rights *out,
                    struct ei_error *e);

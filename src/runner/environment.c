@@ -20,8 +20,7 @@ static void push(struct strings *s, char *text) { /* takes it over */
 }
 
 int64_t ei_program_index(const struct program *p) {
-    return p->m->split != NULL ? p->m->split->index
-                               : p->command->first_index + p->m->id->task * p->command->index_step;
+    return ei_command_index(p->command, p->m->split, p->m->id->task);
 }
 
 static bool has_item(const struct program *p) {

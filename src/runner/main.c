@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "os/filter.h"
 #include "runner/internal.h"
+#include "model/shelf.h"
 
 #include <fcntl.h>
 #include <getopt.h>
@@ -186,6 +187,8 @@ static void setup(struct runner *r, const Eider__V1__RunnerSetup *m, uint64_t re
     r->directory = ei_strdup(m->directory);
     r->accounts = ei_strdup(m->accounts);
     r->taken = ei_strdup(m->taken);
+    if (m->shelf[0] != '\0') /* no program inherits it */
+        (void)ei_open_as(m->shelf, EI_SHELF_FD, NULL);
     EI_ASSERT(m->n_groups == EI_GROUP_KINDS);
     ei_cgroup_enter(&r->group, m->groups, EI_RUNNER_PROCESSES_MAX);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0) {

@@ -90,8 +90,20 @@ static int make_aside(struct program *p, struct ei_error *e) {
     return rc;
 }
 
+/* The worker sends on what is in it, and removes it. */
+static int make_passing(struct program *p, struct ei_error *e) {
+    p->output_tmp = ei_strdup(p->m->local_output);
+    return mkdir(p->output_tmp, 0700) == 0 &&
+                   (!p->other_account || chown(p->output_tmp, p->account.uid, p->account.gid) == 0)
+               ? 0
+               : ei_fail_errno(e, EI_IO, errno, "cannot make the output directory %s",
+                               p->output_tmp);
+}
+
 int ei_output_prepare(struct program *p, struct ei_error *e) {
     const Eider__V1__Command *c = p->command;
+    if (p->m->local_output[0] != '\0')
+        return make_passing(p, e);
     if (c->output_directory == NULL || c->output_directory[0] == '\0')
         return 0;
     p->output = c->numbered_output
@@ -118,7 +130,7 @@ static int commit(struct program *p, struct ei_error *e) {
 }
 
 int ei_output_commit(struct program *p, struct ei_error *e) {
-    if (p->output_tmp == NULL)
+    if (p->output_tmp == NULL || p->output == NULL)
         return 0;
     ei_runner_become(p);
     int rc = commit(p, e);
@@ -127,7 +139,7 @@ int ei_output_commit(struct program *p, struct ei_error *e) {
 }
 
 void ei_output_discard(struct program *p) {
-    if (p->output_tmp == NULL)
+    if (p->output_tmp == NULL || p->output == NULL)
         return;
     ei_runner_become(p);
     (void)ei_remove_tree(p->output_tmp, NULL); /* after a commit there is nothing of this name */

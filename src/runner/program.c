@@ -286,7 +286,8 @@ static int prepare(struct program *p, struct ei_error *e) {
     if (choose_account(p, e) != 0 || ei_cover(p, e) != 0 || make_scratch(p, e) != 0)
         return -1;
     if (p->m->spec->records != NULL)
-        return ei_ship_place(p, e) != 0 ? -1 : ei_records_open(p, e);
+        return ei_ship_place(p, e) != 0 || ei_output_prepare(p, e) != 0 ? -1
+                                                                        : ei_records_open(p, e);
     int rc = ei_output_prepare(p, e);
     p->settled = rc == 1;
     return rc < 0 ? -1 : 0;

@@ -1,10 +1,11 @@
 /* Steps of MapReduce are run by the streamer (../streamer), with the user's account: it has no
  * right to the worker's files, so it is given them open. Over a socket: the task and an empty file
  * for its report ('t'), the exchange file that it writes ('o'), those that it reads, in order
- * ('i'), and the end ('e'). */
+ * ('i'), its inputs that lie on the shelf ('s'), and the end ('e'). */
 #include "runner/internal.h"
 
 #include "base/mem.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -88,10 +89,26 @@ static int pass_sources(struct program *p, struct ei_error *e) {
     return rc;
 }
 
+static int pass_shelved(const struct program *p, struct ei_error *e) {
+    const Eider__V1__Split *split = p->m->split;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && split != NULL && i < split->n_slices; i++) {
+        const char *path = split->slices[i]->path;
+        if (!ei_is_shelved(path))
+            continue;
+        int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        rc = fd >= 0 ? ei_pass_fds(p->records.socket, 's', &fd, 1, e)
+                     : ei_fail_errno(e, EI_IO, errno, "cannot open %s", ei_unshelved(path));
+        close_fd(&fd);
+    }
+    return rc;
+}
+
 /* Without the end, the streamer ends when the socket is closed. */
 void ei_records_hand_over(struct program *p) {
     close_fd(&p->records.theirs);
-    if (pass_task(p, &p->error) == 0 && pass_sources(p, &p->error) == 0)
+    if (pass_task(p, &p->error) == 0 && pass_sources(p, &p->error) == 0 &&
+        pass_shelved(p, &p->error) == 0)
         (void)ei_pass_fds(p->records.socket, 'e', NULL, 0, &p->error);
     close_fd(&p->records.socket);
 }

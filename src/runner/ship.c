@@ -4,6 +4,7 @@
 #include "runner/internal.h"
 
 #include "base/mem.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,7 +30,8 @@ static bool is_kept(const Eider__V1__ShippedFile *f) {
 static int copy(const struct program *p, const Eider__V1__ShippedFile *f, const char *to,
                 struct ei_error *e) {
     char *tmp = ei_asprintf("%s.tmp", to), hash[EI_SHA256_HEX] = "";
-    bool own_right = is_kept(f); /* who knows the hash has sent the file, or has it */
+    bool own_right =
+        is_kept(f) || ei_is_shelved(f->path); /* who knows the hash has sent the file, or has it */
     if (!own_right)
         ei_runner_become(p);
     int from = open(f->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), err = errno;

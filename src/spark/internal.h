@@ -169,6 +169,9 @@ int ei_spark_table_name(struct ei_spark_reader *r, const char *name, const char 
  * r->describe is set, learn them first. */
 const struct ei_spark_scan *ei_spark_known(struct ei_spark_reader *r, const char *select,
                                            bool may_miss);
+/* 1: it is one, with these parts, unless that is NULL; -1: something is to be learnt first. */
+int ei_spark_folder(struct ei_spark_reader *r, const char *path,
+                    const struct ei_spark_part **parts);
 /* The rows of a query, which has two columns of text: names and types. */
 const struct ei_spark_scan *ei_spark_rows(struct ei_spark_reader *r, const char *sql);
 /* The view of the session that has this name, or NULL. */

@@ -42,6 +42,9 @@ struct ei_spark_part {
     enum { EI_SPARK_PART_INT, EI_SPARK_PART_REAL, EI_SPARK_PART_TEXT } kind; /* of all values */
     unsigned depth; /* 0: right in the folder */
 };
+/* Of a folder key=value, whose key has `len` bytes. */
+void ei_spark_part_note(struct ei_arena *a, struct ei_spark_part **parts, const char *name,
+                        size_t len, unsigned depth);
 
 /* What fit() gave, by the id that the client has for it. */
 struct ei_spark_model {

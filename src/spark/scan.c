@@ -96,13 +96,6 @@ static int option(struct ei_spark_reader *r, struct ei_scan *s, const char *key,
 
 /* ---- files ---- */
 
-static const struct ei_spark_part *parts_of(const struct ei_spark_reader *r, const char *folder,
-                                            const struct ei_spark_part *otherwise) {
-    const struct ei_spark_part *found =
-        r->ask->parts != NULL ? r->ask->parts(r->ask->data, folder) : NULL;
-    return found != NULL ? found : otherwise;
-}
-
 const char *ei_spark_local_path(const char *path) {
     if (strncmp(path, "file:", 5) == 0)
         for (path += 5; path[0] == '/' && path[1] == '/'; path++)
@@ -114,14 +107,17 @@ static int path(struct ei_spark_reader *r, struct ei_scan *s, const char *text) 
     if (++s->path_count > PATHS_MAX)
         return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED, "More than %d paths", PATHS_MAX);
     text = ei_spark_local_path(text);
-    const struct ei_spark_ask *ask = r->ask;
-    if (ask->folder != NULL && ask->folder(ask->data, text)) {
+    const struct ei_spark_part *parts = NULL;
+    int folder = ei_spark_folder(r, text, s->recursive || s->base != NULL ? NULL : &parts);
+    if (folder < 0 ||
+        (folder > 0 && !s->recursive && s->base != NULL && ei_spark_folder(r, s->base, &parts) < 0))
+        return -1;
+    if (folder > 0) {
         size_t n = strlen(text);
         while (n > 1 && text[n - 1] == '/')
             n--;
         s->folder = ei_spark_text(r, "%.*s", (int)n, text);
-        if (!s->recursive)
-            s->parts = parts_of(r, s->base != NULL ? s->base : s->folder, s->parts);
+        s->parts = parts != NULL ? parts : s->parts;
         /* All files, whatever they end with, but for _SUCCESS and hidden ones. */
         const char *name = s->pattern == NULL ? "*" : s->pattern;
         text =

@@ -150,7 +150,9 @@ static int copy(struct ei_spark_reader *r, struct ei_pb m, const struct ei_spark
         return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
                              "Writing \"%s\" is not supported: parquet, csv, json and text are",
                              name);
-    bool there = r->ask->folder != NULL && r->ask->folder(r->ask->data, path);
+    int there = mode == APPEND || mode == IGNORE ? ei_spark_folder(r, path, NULL) : 0;
+    if (there < 0)
+        return -1;
     ei_buf_puts(&options, FORMS[format]);
     if (mode == OVERWRITE || (mode == APPEND && there))
         ei_buf_puts(&options, mode == APPEND ? ", APPEND" : ", OVERWRITE");

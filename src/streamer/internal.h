@@ -33,6 +33,8 @@ struct task {
     struct ei_plugin *plugin;             /* owned; NULL = it runs programs */
     struct ei_mapped *sources;            /* owned; exchange files */
     size_t source_count, source_capacity;
+    int *inputs;    /* owned, or NULL; by slice: its descriptor, or -1 */
+    size_t shelved; /* the next slice that may get one */
     struct ei_attempt_id id;
     /* for the report */
     Eider__V1__TaskStats stats;

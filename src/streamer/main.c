@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "os/os.h"
 #include "streamer/internal.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -46,6 +47,19 @@ static int take_source(struct task *t, int fd, struct ei_error *e) {
     return 0;
 }
 
+/* From now on the slice has the name that its user knows. */
+static void take_input(struct task *t, int fd) {
+    const Eider__V1__Split *split = t->m->split;
+    if (t->inputs == NULL)
+        t->inputs =
+            memset(ei_malloc(split->n_slices * sizeof(int)), -1, split->n_slices * sizeof(int));
+    while (!ei_is_shelved(split->slices[t->shelved]->path))
+        t->shelved++;
+    char *path = split->slices[t->shelved]->path;
+    memmove(path, path + EI_SHELF_CUT, strlen(path + EI_SHELF_CUT) + 1);
+    t->inputs[t->shelved++] = fd;
+}
+
 static int take_over(struct task *t, struct ei_error *e) {
     int fds[EI_PASS_FDS_MAX], rc = 0;
     char what = 0;
@@ -58,6 +72,8 @@ static int take_over(struct task *t, struct ei_error *e) {
             (void)close(fds[0]);
         } else if (rc == 0 && what == 'o' && n == 1) {
             t->output_fd = fds[0];
+        } else if (rc == 0 && what == 's' && n == 1 && t->m != NULL) {
+            take_input(t, fds[0]);
         }
         for (size_t i = 0; rc == 0 && what == 'i' && i < n; i++) {
             rc = take_source(t, fds[i], e);

@@ -163,6 +163,7 @@ int ei_map_run(struct task *t, struct ei_error *e) {
     if (split == NULL)
         return ei_fail(e, EI_INVALID, "a map task came without its input");
     in.blocks = ei_text_blocks_create(split->slices, split->n_slices);
+    ei_text_blocks_opened(in.blocks, t->inputs);
     int rc = t->output_fd >= 0 ? map_to_records(&in, e) : map_to_part(&in, e);
     /* Where a file was cut, a mapper that failed or a pipe that took no bytes is no news. */
     if (ei_text_blocks_check(in.blocks, e) != 0)

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "os/os.h"
+#include "model/shelf.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,10 +27,13 @@ static int taken(const struct task *t, struct ei_error *e) {
 }
 
 int ei_part_open(const struct task *t, uint32_t number, struct part *out, struct ei_error *e) {
-    char *directory = ei_records_aside(t->records->output_directory, t->id.job);
+    bool passing = t->m->local_output[0] != '\0';
+    char *directory = passing ? ei_strdup(t->m->local_output)
+                              : ei_records_aside(t->records->output_directory, t->id.job);
     struct stat st;
-    int rc =
-        lstat(t->records->output_directory, &st) == 0 ? taken(t, e) : ei_mkdirs(directory, 0777, e);
+    int rc = passing                                         ? 0
+             : lstat(t->records->output_directory, &st) == 0 ? taken(t, e)
+                                                             : ei_mkdirs(directory, 0777, e);
     *out = (struct part){.fd = -1};
     if (rc == 0) {
         out->path = ei_asprintf("%s/part-%05u", directory, number);
@@ -97,6 +101,8 @@ static int put_success(const char *directory, struct ei_error *e) {
 
 int ei_commit_run(struct task *t, struct ei_error *e) {
     const char *to = t->records->output_directory;
+    if (ei_is_far(to)) /* the worker does it */
+        return 0;
     char *from = ei_records_aside(t->records->output_directory, t->id.job),
          *mark = ei_asprintf("job %" PRIu64 "\n", t->id.job);
     int rc = 0;

@@ -8,8 +8,10 @@ text_lib = static_library('ei_text',
   'csv_layout.c',
   'indices.c',
   'json_walk.c',
+  'mentions.c',
+  'parquet_chunks.c',
   'repair.c',
   'sql.c',
-  include_directories: inc, dependencies: [base_dep])
+  include_directories: inc, dependencies: [base_dep, wire_dep])
 text_dep = declare_dependency(link_with: text_lib, include_directories: inc,
-  dependencies: [base_dep])
+  dependencies: [base_dep, wire_dep])

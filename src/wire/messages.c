@@ -28,6 +28,11 @@ bool ei_stage_is_lasting(const Eider__V1__StageSpec *s) {
             (s->records == NULL || s->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH));
 }
 
+int64_t ei_command_index(const Eider__V1__Command *c, const Eider__V1__Split *split,
+                         uint32_t task) {
+    return split != NULL ? split->index : c->first_index + task * c->index_step;
+}
+
 char *ei_records_aside(const char *output_directory, uint64_t job) {
     const char *slash = strrchr(output_directory, '/');
     int parent = slash != NULL ? (int)(slash + 1 - output_directory) : 0;

@@ -128,6 +128,7 @@ void *ei_message_copy(const ProtobufCMessage *m);
 /* Do its tasks leave nothing on their workers that others need? True of programs, except for
  * mappers that have reducers, and of what gateways do. */
 bool ei_stage_is_lasting(const Eider__V1__StageSpec *s);
+int64_t ei_command_index(const Eider__V1__Command *c, const Eider__V1__Split *split, uint32_t task);
 /* Where the parts of an output directory are until all are there: beside it. The caller frees. */
 char *ei_records_aside(const char *output_directory, uint64_t job);
 

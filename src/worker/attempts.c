@@ -238,7 +238,8 @@ void ei_worker_pump(struct worker *w) {
 /* ---- stop ---- */
 void ei_worker_attempt_stop(struct worker *w, struct attempt *a, const char *reason) {
     struct ei_error e;
-    switch (a->state) {
+    switch (ei_delivery_is_under_way(a) ? ATTEMPT_READY
+                                        : a->state) { /* then nothing runs any more */
     case ATTEMPT_FETCHING:
     case ATTEMPT_READY:
         ei_fail(&e, EI_CANCELLED, "%s", reason);
@@ -344,6 +345,11 @@ static void finished_failed(struct worker *w, struct attempt *a, const Eider__V1
         ei_error_to_wire(&failed, &error); /* the executor only saw that there is none */
         event.error = &error;
     }
+    if (ei_worker_spared_columns(a) && strstr(failed.text, "TProtocolException") != NULL) {
+        failed.code = EI_LOST; /* it read a column that its text does not name: the next gets all */
+        ei_error_to_wire(&failed, &error);
+        event.error = &error;
+    }
     if (ei_worker_leaves_file(a))
         remove_temporary(w, a);
     become_final(w, a, &event);
@@ -361,6 +367,9 @@ void ei_worker_attempt_finished(struct worker *w, struct attempt *a,
         return;
     }
     EI_ASSERT(a->state == ATTEMPT_RUNNING);
+    if (ei_delivery_is_under_way(a) ||
+        (event->state == EIDER__V1__TASK_STATE__TASK_DONE && ei_delivery_begin(a, event)))
+        return;
     if (event->stats)
         stats = *event->stats;
     stats.fetch_us = a->fetch_us;

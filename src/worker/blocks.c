@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "files/files.h"
+#include "files/agent.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -21,8 +22,9 @@
 /* One at a time, in order: a removal never overtakes a copy of the same block. */
 struct chore {
     struct errand errand;
-    enum { OPEN, COPY, REMOVE, SCRUB, TIDY } kind;
-    struct ei_block *blocks;
+    struct blocks *b;
+    enum { OPEN, COPY, REMOVE, SCRUB, MOVE, TIDY } kind;
+    struct ei_file_block *blocks;
     char ***from; /* COPY: addresses, by block */
     bool *failed;
     size_t count, capacity;
@@ -35,41 +37,6 @@ struct chore {
 
 static void next_chore(struct blocks *b);
 
-/* ---- errands ---- */
-
-static void *errand_main(void *data) {
-    struct errand *x = data;
-    struct blocks *b = x->b;
-    x->run(x);
-    pthread_mutex_lock(&b->lock);
-    x->next = b->finished;
-    b->finished = x;
-    if (!b->stopped)
-        uv_async_send(&b->wake);
-    pthread_mutex_unlock(&b->lock);
-    return NULL;
-}
-
-void ei_errand_start(struct blocks *b, struct errand *x) {
-    pthread_t thread;
-    x->b = b;
-    b->errands++;
-    EI_ASSERT(pthread_create(&thread, NULL, errand_main, x) == 0 && pthread_detach(thread) == 0);
-}
-
-static void on_wake(uv_async_t *handle) {
-    struct blocks *b = handle->data;
-    pthread_mutex_lock(&b->lock);
-    struct errand *x = b->finished;
-    b->finished = NULL;
-    pthread_mutex_unlock(&b->lock);
-    for (struct errand *next; x != NULL; x = next) {
-        next = x->next;
-        b->errands--;
-        x->done(x);
-    }
-}
-
 /* ---- what it holds ---- */
 
 static void report(const struct blocks *b, uint64_t *ids, size_t count, bool have, bool whole) {
@@ -80,9 +47,12 @@ static void report(const struct blocks *b, uint64_t *ids, size_t count, bool hav
     m.bytes = b->bytes;
     m.unchecked = b->checking ? b->scrub_left + b->choring : 0;
     m.bad = b->bad;
-    m.directory = b->directory;
+    m.directory = b->open ? ei_disks_list(b->w->disks) : ei_strdup("");
+    if (b->open)
+        ei_disks_room(b->w->disks, &m.free_bytes, &m.disk_bytes);
     if (b->w->master.registered && b->epoch == b->w->master.epoch && b->conn == b->w->master.conn)
         ei_conn_send(b->w->master.conn, &m.base);
+    free(m.directory);
 }
 
 static void report_all(const struct blocks *b) {
@@ -97,7 +67,7 @@ static void report_all(const struct blocks *b) {
     free(ids);
 }
 
-static void hold(struct blocks *b, const struct ei_block *block) {
+static void hold(struct blocks *b, const struct ei_file_block *block) {
     if (ei_map_get_u64(&b->held, block->id) != NULL)
         return;
     (void)ei_map_put_u64(&b->held, block->id,
@@ -105,7 +75,7 @@ static void hold(struct blocks *b, const struct ei_block *block) {
     b->bytes += block->bytes;
 }
 
-void ei_blocks_add(struct blocks *b, const struct ei_block *blocks, size_t count) {
+void ei_blocks_add(struct blocks *b, const struct ei_file_block *blocks, size_t count) {
     uint64_t *ids = ei_calloc(count + 1, sizeof *ids);
     for (size_t i = 0; i < count; i++) {
         hold(b, &blocks[i]);
@@ -115,31 +85,33 @@ void ei_blocks_add(struct blocks *b, const struct ei_block *blocks, size_t count
     free(ids);
 }
 
-static bool let_go(struct blocks *b, uint64_t id, struct ei_block *out) {
-    struct ei_block *block = ei_map_remove_u64(&b->held, id);
+static bool let_go(struct blocks *b, uint64_t id, struct ei_file_block *out) {
+    struct ei_file_block *block = ei_map_remove_u64(&b->held, id);
     if (block != NULL) {
         *out = *block;
         b->bytes -= block->bytes;
         b->scrub_left = EI_MIN(b->scrub_left, b->held.count);
+        b->move_left = EI_MIN(b->move_left, b->held.count);
     }
     free(block);
     return block != NULL;
 }
 
 /* It may be the last copy, so it is only put aside. */
-void ei_blocks_damaged(struct blocks *b, const struct ei_block *block, const struct ei_error *why) {
-    struct ei_block was;
+void ei_blocks_damaged(struct blocks *b, const struct ei_file_block *block,
+                       const struct ei_error *why) {
+    struct ei_file_block was;
     if (!let_go(b, block->id, &was))
         return;
     ei_log(EI_LOG_ERROR, "a block of the store is put aside: %s", why->text);
-    ei_block_remove(b->directory, &was, true);
+    ei_block_remove(ei_disks_find(b->w->disks, &was), &was, true);
     b->bad++;
     report(b, &was.id, 1, false, false);
 }
 
 /* ---- chores ---- */
 
-static void add_block(void *data, struct ei_block block) {
+static void add_block(void *data, struct ei_file_block block) {
     struct chore *c = data;
     EI_GROW(c->blocks, c->count, c->capacity);
     c->blocks[c->count++] = block;
@@ -147,10 +119,10 @@ static void add_block(void *data, struct ei_block block) {
 }
 
 static int copy_one(const struct chore *c, struct ei_files *files, size_t i, struct ei_error *e) {
-    const struct blocks *b = c->errand.b;
+    const struct blocks *b = c->b;
     char name[EI_BLOCK_NAME], signature[EI_MARK_MAX];
     size_t holders = 0;
-    int fd = ei_block_draft(b->directory, c->blocks[i].id, true, e);
+    int fd = ei_disks_draft(b->w->disks, c->blocks[i].id, true, e);
     if (fd < 0)
         return -1;
     while (c->from[i][holders] != NULL)
@@ -164,13 +136,13 @@ static int copy_one(const struct chore *c, struct ei_files *files, size_t i, str
 }
 
 static void copy_all(struct chore *c) {
-    struct ei_files files = {c->errand.b->ca_path};
-    struct ei_block *fetched = ei_calloc(c->count, sizeof *fetched);
+    struct ei_files files = {c->b->ca_path};
+    struct ei_file_block *fetched = ei_calloc(c->count, sizeof *fetched);
     size_t count = 0;
     for (size_t i = 0; i < c->count; i++)
         if (!(c->failed[i] = copy_one(c, &files, i, &c->error) != 0))
             fetched[count++] = c->blocks[i];
-    if (ei_blocks_seal(c->errand.b->directory, fetched, count, &c->error) != 0)
+    if (ei_disks_seal(c->b->w->disks, fetched, count, &c->error) != 0)
         memset(c->failed, true, c->count);
     ei_files_release(&files);
     free(fetched);
@@ -178,20 +150,31 @@ static void copy_all(struct chore *c) {
 
 static void run_chore(struct errand *x) {
     struct chore *c = (struct chore *)x;
-    const char *directory = x->b->directory;
-    if (c->kind == OPEN && ei_blocks_open(directory, add_block, c, &c->error) == 0)
+    struct ei_disks *disks = x->w->disks;
+    if (c->kind == OPEN && ei_disks_open(disks, c->b->name, add_block, c, &c->error) == 0)
         c->error.code = EI_OK;
     if (c->kind == COPY)
         copy_all(c);
     for (size_t i = 0; c->kind == REMOVE && i < c->count; i++)
-        ei_block_remove(directory, &c->blocks[i], false);
+        ei_block_remove(ei_disks_find(disks, &c->blocks[i]), &c->blocks[i], false);
     for (size_t i = 0; c->kind == SCRUB && i < c->count; i++)
         c->failed[i] =
-            ei_block_scrub(directory, &c->blocks[i], &c->error) != 0 && c->error.code == EI_CORRUPT;
-    if (c->kind == TIDY) {
-        ei_drafts_tidy(directory, DRAFT_S);
-        ei_shelf_tidy(x->b->shelf);
+            ei_block_scrub(ei_disks_find(disks, &c->blocks[i]), &c->blocks[i], &c->error) != 0 &&
+            c->error.code == EI_CORRUPT;
+    for (size_t i = 0; c->kind == MOVE && i < c->count; i++)
+        c->failed[i] = ei_disks_move(disks, &c->blocks[i], &c->error) != 0;
+    for (size_t i = 0; c->kind == TIDY && i < disks->count; i++)
+        if (disks->items[i].directory != NULL)
+            ei_drafts_tidy(disks->items[i].directory, DRAFT_S);
+}
+
+static void say_moved(struct blocks *b, const struct chore *c) {
+    if (memchr(c->failed, true, c->count) != NULL) {
+        b->unmoved = true;
+        ei_log(EI_LOG_ERROR, "blocks stay on a disk that is leaving: %s", c->error.text);
     }
+    if (b->move_left == 0 && !b->unmoved)
+        ei_log(EI_LOG_INFO, "no block lies on a disk that is leaving");
 }
 
 static void chore_free(struct chore *c) {
@@ -205,12 +188,14 @@ static void chore_free(struct chore *c) {
 
 static void chore_done(struct errand *x) {
     struct chore *c = (struct chore *)x;
-    struct blocks *b = x->b;
+    struct blocks *b = c->b;
     b->choring = false;
-    if (c->kind == COPY && c->gently)
+    if (c->kind == MOVE)
+        say_moved(b, c);
+    if ((c->kind == COPY || c->kind == MOVE) && c->gently)
         b->rest_us = c->until_us;
     if (c->kind == OPEN && c->error.code != EI_OK)
-        ei_log(EI_LOG_ERROR, "this worker keeps no blocks of the store: %s", c->error.text);
+        ei_log(EI_LOG_ERROR, "a disk keeps no blocks of the store: %s", c->error.text);
     for (size_t i = 0; i < c->count; i++) {
         if (c->kind == OPEN)
             hold(b, &c->blocks[i]);
@@ -223,8 +208,9 @@ static void chore_done(struct errand *x) {
     }
     if (c->kind == OPEN) {
         b->open = true;
+        b->move_left = b->w->disks->count > 1 ? b->held.count : 0;
         report_all(b);
-    } else if (c->kind == REMOVE || (c->kind == SCRUB && b->checking)) {
+    } else if (c->kind == REMOVE || c->kind == TIDY || (c->kind == SCRUB && b->checking)) {
         report(b, NULL, 0, true, false);
     }
     chore_free(c);
@@ -233,7 +219,8 @@ static void chore_done(struct errand *x) {
 
 static struct chore *add_chore(struct blocks *b, int kind) {
     struct chore *c = ei_calloc(1, sizeof *c);
-    c->errand = (struct errand){.run = run_chore, .done = chore_done};
+    c->errand = (struct errand){b->w, run_chore, chore_done};
+    c->b = b;
     c->kind = kind;
     *b->last = c;
     b->last = &c->next;
@@ -251,8 +238,14 @@ static void plan_scrub(struct blocks *b, int64_t now_us) {
         return;
     struct chore *c = add_chore(b, SCRUB);
     while (b->scrub_left > 0 && c->count < BATCH_MAX && c->bytes < BATCH_BYTES)
-        add_block(c, *(struct ei_block *)b->held.entries[--b->scrub_left].value);
+        add_block(c, *(struct ei_file_block *)b->held.entries[--b->scrub_left].value);
     b->scrub_us = now_us + (int64_t)c->bytes / SCRUB_BYTES_A_US;
+}
+
+static void plan_move(struct blocks *b) {
+    struct chore *c = add_chore(b, MOVE);
+    while (b->move_left > 0 && c->count < BATCH_MAX && c->bytes < BATCH_BYTES)
+        add_block(c, *(struct ei_file_block *)b->held.entries[--b->move_left].value);
 }
 
 static void next_chore(struct blocks *b) {
@@ -260,6 +253,8 @@ static void next_chore(struct blocks *b) {
     bool tasks_run = b->w->pool.slots_used > 0 || b->w->runners.count > 0;
     if (b->choring || b->w->stopping || (tasks_run && now_us < b->rest_us))
         return;
+    if (b->first == NULL && b->move_left > 0)
+        plan_move(b);
     if (b->first == NULL)
         plan_scrub(b, now_us);
     struct chore *c = b->first;
@@ -271,7 +266,7 @@ static void next_chore(struct blocks *b) {
     c->gently = tasks_run;
     c->until_us = now_us + (int64_t)c->bytes / BESIDE_TASKS_BYTES_A_US;
     b->choring = true;
-    ei_errand_start(b, &c->errand);
+    ei_errand_start(&c->errand);
 }
 
 static void tick(uv_timer_t *timer) {
@@ -290,38 +285,27 @@ static void tick(uv_timer_t *timer) {
 static struct blocks *create(struct worker *w, const char *key) {
     struct blocks *b = ei_calloc(1, sizeof *b);
     char name[EI_MARK_MAX];
-    *b = (struct blocks){.w = w,
-                         .last = &b->first,
-                         .lock = PTHREAD_MUTEX_INITIALIZER,
-                         .round_us = ei_now_us() + SCRUB_AFTER_US};
+    *b = (struct blocks){.w = w, .last = &b->first, .round_us = ei_now_us() + SCRUB_AFTER_US};
     (void)snprintf(b->key, sizeof b->key, "%s", key);
     ei_sign(key, "directory", "", name);
-    b->directory = ei_asprintf("%s/blocks/%.12s", w->o.data_dir, name);
+    b->name = ei_strndup(name, 12);
     b->ca_path = ei_path_join(w->o.pki_dir, "ca.crt");
-    w->shelf_dir = ei_path_join(w->o.data_dir, "shelf");
-    b->shelf = ei_shelf_create(w->shelf_dir, b->ca_path);
-    uv_async_init(&w->loop, &b->wake, on_wake);
     uv_timer_init(&w->loop, &b->timer);
-    b->wake.data = b->timer.data = b;
+    b->timer.data = b;
     uv_timer_start(&b->timer, tick, TICK_MS, TICK_MS);
     (void)add_chore(b, OPEN);
     return b;
 }
 
 static void meet(struct worker *w, const char *key) {
-    struct ei_error e;
-    bool first = w->blocks == NULL;
-    struct blocks *b = w->blocks = first ? create(w, key) : w->blocks;
+    struct blocks *b = w->blocks = w->blocks == NULL ? create(w, key) : w->blocks;
     if (strcmp(b->key, key) != 0) {
         ei_log(EI_LOG_ERROR, "the cluster has another store than before: start this worker again");
         return;
     }
     b->epoch = w->master.epoch;
     b->conn = w->master.conn;
-    if (ei_shelf_know(b->shelf, key, ei_masters_now(&w->master.masters), &e) != 0)
-        ei_log(EI_LOG_ERROR, "tasks cannot read the store: %s", e.text);
-    if (first)
-        ei_pool_renew(w);
+    ei_agent_know(w->agent, key, ei_masters_now(&w->master.masters));
     if (b->open)
         report_all(b);
 }
@@ -337,7 +321,7 @@ static void add_copies(struct blocks *b, const Eider__V1__BlockOrders *m) {
         c->from[c->count] = ei_calloc(copy->n_from + 1, sizeof(char *));
         for (size_t k = 0; k < copy->n_from; k++)
             c->from[c->count][k] = ei_strdup(copy->from[k]);
-        add_block(c, (struct ei_block){copy->id, copy->bytes, copy->crc});
+        add_block(c, (struct ei_file_block){copy->id, copy->bytes, copy->crc});
     }
 }
 
@@ -345,7 +329,7 @@ void ei_worker_block_orders(struct worker *w, const Eider__V1__BlockOrders *m) {
     if (m->key[0] != '\0')
         meet(w, m->key);
     struct blocks *b = w->blocks;
-    struct ei_block block;
+    struct ei_file_block block;
     if (b == NULL)
         return;
     struct chore *removal = m->n_remove > 0 ? add_chore(b, REMOVE) : NULL;
@@ -362,20 +346,14 @@ void ei_worker_block_orders(struct worker *w, const Eider__V1__BlockOrders *m) {
 }
 
 void ei_worker_blocks_stop(struct worker *w) {
-    if (w->blocks == NULL)
-        return;
-    pthread_mutex_lock(&w->blocks->lock);
-    w->blocks->stopped = true;
-    pthread_mutex_unlock(&w->blocks->lock);
+    if (w->blocks != NULL)
+        uv_close((uv_handle_t *)&w->blocks->timer, NULL);
 }
 
-/* Threads that are still at work end with the process, and keep what they use. */
-void ei_worker_blocks_release(struct worker *w) {
-    static struct blocks *volatile in_use;
-    struct blocks *b = in_use = w->blocks;
-    free(w->shelf_dir);
-    if (in_use == NULL || b->errands + b->serving > 0)
-        return;
+bool ei_worker_blocks_release(struct worker *w) {
+    struct blocks *b = w->blocks;
+    if (b == NULL || b->serving > 0)
+        return b == NULL;
     for (struct chore *next; b->first != NULL; b->first = next) {
         next = b->first->next;
         chore_free(b->first);
@@ -383,8 +361,8 @@ void ei_worker_blocks_release(struct worker *w) {
     for (size_t i = 0; i < b->held.count; i++)
         free(b->held.entries[i].value);
     ei_map_release(&b->held);
-    ei_shelf_destroy(b->shelf);
-    free(b->directory);
+    free(b->name);
     free(b->ca_path);
     free(b);
+    return true;
 }

@@ -15,7 +15,7 @@ struct serving {
     struct blocks *b;
     struct ei_http_request *request; /* NULL: the client has gone */
     enum { READ, WRITE, SEAL } kind;
-    struct ei_block block, *blocks;
+    struct ei_file_block block, *blocks;
     size_t count;
     uint64_t at, bytes;
     struct ei_buf data;
@@ -25,7 +25,7 @@ struct serving {
 };
 
 static int write_piece(struct serving *s) {
-    int fd = ei_block_draft(s->b->directory, s->block.id, s->at == 0, &s->error);
+    int fd = ei_disks_draft(s->b->w->disks, s->block.id, s->at == 0, &s->error);
     if (fd < 0)
         return -1;
     int rc = lseek(fd, 0, SEEK_END) == (off_t)s->at
@@ -39,10 +39,11 @@ static int write_piece(struct serving *s) {
 
 static void work(uv_work_t *w) {
     struct serving *s = w->data;
-    s->rc = s->kind == READ    ? ei_block_read(s->b->directory, &s->block, (uint32_t)s->at,
-                                               (uint32_t)s->bytes, &s->data, &s->error)
+    s->rc = s->kind == READ
+                ? ei_block_read(ei_disks_find(s->b->w->disks, &s->block), &s->block,
+                                (uint32_t)s->at, (uint32_t)s->bytes, &s->data, &s->error)
             : s->kind == WRITE ? write_piece(s)
-                               : ei_blocks_seal(s->b->directory, s->blocks, s->count, &s->error);
+                               : ei_disks_seal(s->b->w->disks, s->blocks, s->count, &s->error);
 }
 
 static void end(struct serving *s) {
@@ -82,7 +83,7 @@ static int ask_read(struct serving *s, struct ei_http_request *r, struct ei_erro
         return -1;
     if (s->at % EI_CHUNK_BYTES != 0)
         return ei_fail(e, EI_USAGE, "a read begins at a multiple of %u", EI_CHUNK_BYTES);
-    const struct ei_block *held = ei_map_get_u64(&s->b->held, s->block.id);
+    const struct ei_file_block *held = ei_map_get_u64(&s->b->held, s->block.id);
     return held != NULL && memcmp(held, &s->block, sizeof *held) == 0
                ? 0
                : ei_fail(e, EI_NOT_FOUND, "%s does not have it", s->b->w->o.name);
@@ -91,7 +92,9 @@ static int ask_read(struct serving *s, struct ei_http_request *r, struct ei_erro
 static int may_write(const struct serving *s, uint64_t first, uint64_t id, struct ei_error *e) {
     if ((id ^ first) >> EI_PERMIT_ID_BITS != 0 || ei_map_get_u64(&s->b->held, id) != NULL)
         return ei_fail(e, EI_DENIED, "the permit is not for this block, or it is sealed");
-    return s->b->w->disk.low ? ei_fail(e, EI_NO_SPACE, "its disk is nearly full") : 0;
+    return s->b->w->disk.low && !s->b->w->disks->items[0].leaving
+               ? ei_fail(e, EI_NO_SPACE, "its disk is nearly full")
+               : 0;
 }
 
 static int ask_write(struct serving *s, struct ei_http_request *r, struct ei_error *e) {
@@ -104,15 +107,15 @@ static int ask_write(struct serving *s, struct ei_http_request *r, struct ei_err
         s->block.id = strtoull(ei_http_param(r, "name"), NULL, 16);
         return may_write(s, first, s->block.id, e) != 0
                    ? -1
-                   : ei_rest_number(r, "at", 0, EI_BLOCK_BYTES_MAX - s->data.len, &s->at, e);
+                   : ei_rest_number(r, "at", 0, EI_FILE_BLOCK_BYTES_MAX - s->data.len, &s->at, e);
     }
     ei_buf_puts(&s->data, "");
     s->blocks = ei_calloc(s->data.len / EI_BLOCK_NAME + 1, sizeof *s->blocks);
     for (size_t at = 0; at < s->data.len; at += EI_BLOCK_NAME, s->count++) {
-        struct ei_block *block = &s->blocks[s->count];
+        struct ei_file_block *block = &s->blocks[s->count];
         if (!ei_block_parse(s->data.data + at, block) ||
             s->data.data[at + EI_BLOCK_NAME - 1] != '\n' || block->bytes == 0 ||
-            block->bytes > EI_BLOCK_BYTES_MAX)
+            block->bytes > EI_FILE_BLOCK_BYTES_MAX)
             return ei_fail(e, EI_USAGE, "the body has a name of a block in each line");
         if (may_write(s, first, block->id, e) != 0)
             return -1;

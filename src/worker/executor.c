@@ -408,7 +408,9 @@ void ei_worker_send_task(struct worker *w, struct ei_conn *c, const struct attem
     char *log_path = ei_worker_is_program(a) ? ei_worker_log_path(w, a->id) : NULL;
     if (leaves_file) /* else the executor cannot create its output, and the attempt fails */
         (void)ei_worker_job_directory(w, a->stage->job, a->executor, NULL);
-    if (spec->files != NULL && a->executor != NULL)
+    if (a->delivery != NULL)
+        m.local_output = ei_delivery_directory(w, a);
+    else if (spec->files != NULL && a->executor != NULL)
         ei_worker_lend(w, a->executor, spec->files->directory);
     for (size_t i = 0; i < a->input_count; i++) {
         const struct input *in = &a->inputs[i];

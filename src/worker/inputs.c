@@ -146,11 +146,21 @@ void ei_worker_inputs_find(struct worker *w, struct attempt *a) {
         }
     }
     ei_worker_shelve(w, a);
+    ei_delivery_plan(w, a);
     if (--a->inputs_pending == 0)
         ei_worker_inputs_settled(w, a);
 }
 
+void ei_worker_input_came(struct worker *w, struct attempt *a, const struct ei_error *failure) {
+    if (failure != NULL && a->input_error == NULL)
+        a->input_error = memcpy(ei_malloc(sizeof *failure), failure, sizeof *failure);
+    if (--a->inputs_pending == 0)
+        ei_worker_inputs_settled(w, a);
+    ei_worker_pump(w);
+}
+
 void ei_worker_inputs_release(struct worker *w, struct attempt *a) {
+    ei_delivery_end(a);
     ei_worker_unshelve(a);
     for (size_t i = 0; i < a->input_count; i++) {
         struct input *in = &a->inputs[i];

@@ -93,7 +93,8 @@ struct attempt {
     Eider__V1__Split *split;   /* owned, may be NULL */
     struct input *inputs;      /* owned */
     size_t input_count, inputs_pending;
-    struct shelving *shelving;    /* files of the store that it reads; or NULL */
+    struct shelving *shelving;    /* files of elsewhere that it reads; or NULL */
+    struct delivery *delivery;    /* what it writes for elsewhere; or NULL */
     struct ei_error *input_error; /* owned; of the first lost input, NULL = all are there */
     int64_t assigned_us, started_us, stop_by_us;
     uint64_t fetch_us;
@@ -309,7 +310,11 @@ struct worker {
     uint64_t tasks_done, tasks_failed; /* ever */
     size_t serving;
     struct disk disk;
-    struct blocks *blocks; /* NULL until the cluster has a store, as is */
+    struct blocks *blocks;  /* NULL until the cluster has a store */
+    struct ei_disks *disks; /* for them */
+    struct errands *errands;
+    struct ei_agent *agent;
+    struct ei_shelf *shelf;
     char *shelf_dir;
     bool looks_at_programs; /* stacks.c */
     bool stopping;
@@ -410,6 +415,8 @@ uint64_t ei_worker_memory_of(const struct worker *w, const struct attempt *a);
  * calls ei_worker_inputs_settled, now or later. */
 void ei_worker_inputs_find(struct worker *w, struct attempt *a);
 void ei_worker_inputs_release(struct worker *w, struct attempt *a);
+/* One that was pending is there, or has failed; `failure` may be NULL. */
+void ei_worker_input_came(struct worker *w, struct attempt *a, const struct ei_error *failure);
 void ei_worker_inputs_settled(struct worker *w, struct attempt *a); /* attempts.c */
 /* Completes event->lost_inputs (task and attempt are set) with what the sources say. Items are
  * borrowed from the stage where they are known there. */
@@ -524,8 +531,25 @@ char *ei_worker_log_path(const struct worker *w, struct task_id id);
 void ei_worker_block_orders(struct worker *w, const Eider__V1__BlockOrders *m);
 void ei_worker_blocks_routes(struct worker *w);
 void ei_worker_blocks_stop(struct worker *w);
-void ei_worker_blocks_release(struct worker *w);
+bool ei_worker_blocks_release(struct worker *w); /* false: threads still use them */
+
+/* errands.c */
+int ei_worker_errands_open(struct worker *w, struct ei_error *e);
+void ei_worker_errands_stop(struct worker *w);
+bool ei_worker_errands_release(struct worker *w); /* false: some are still under way */
+
+/* delivery.c */
+void ei_delivery_plan(struct worker *w, struct attempt *a); /* may add to a->inputs_pending */
+char *ei_delivery_directory(const struct worker *w,
+                            const struct attempt *a); /* borrowed, or NULL */
+/* True: its files are on their way, and it finishes again when they have arrived. */
+bool ei_delivery_begin(struct attempt *a, const Eider__V1__TaskEvent *event);
+bool ei_delivery_is_under_way(const struct attempt *a);
+void ei_delivery_end(struct attempt *a);
+
+/* shelving.c */
 void ei_worker_shelve(struct worker *w, struct attempt *a); /* may add to a->inputs_pending */
+bool ei_worker_spared_columns(const struct attempt *a);
 void ei_worker_unshelve(struct attempt *a);
 
 /* stacks.c */

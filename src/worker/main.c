@@ -5,6 +5,7 @@
 #include "worker/internal.h"
 #include "rpc/address.h"
 #include "rpc/service.h"
+#include "files/disks.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -251,6 +252,10 @@ static int prepare_directories(struct worker *w, struct ei_error *e) {
     if (rc == 0)
         rc = ei_worker_remove_tasks(w->o.data_dir, e);
     if (rc == 0)
+        rc = ei_worker_errands_open(w, e);
+    if (rc == 0)
+        rc = ei_disks_read(w->disks = ei_calloc(1, sizeof *w->disks), w->o.data_dir, w->o.name, e);
+    if (rc == 0)
         ei_worker_places_start(w);
     if (rc == 0)
         ei_worker_results_load(w);
@@ -354,6 +359,7 @@ static void worker_release(struct worker *w) {
     ei_worker_fetched_release(w);
     ei_worker_places_stop(w);
     ei_worker_blocks_stop(w);
+    ei_worker_errands_stop(w);
     if (w->server)
         ei_server_close(w->server);
     uv_walk(&w->loop, close_handle, w);
@@ -361,7 +367,11 @@ static void worker_release(struct worker *w) {
     while (uv_run(&w->loop, UV_RUN_NOWAIT) != 0 && ei_now_us() < deadline)
         usleep(1000); /* work threads may still be deleting */
     ei_pool_release(w);
-    ei_worker_blocks_release(w);
+    bool quiet = ei_worker_errands_release(w) && ei_worker_blocks_release(w);
+    if (quiet && w->disks != NULL) {
+        ei_disks_release(w->disks);
+        free(w->disks);
+    }
     ei_worker_places_release(w);
     if (w->executor_dir)
         ei_remove_tree(w->executor_dir, NULL);
@@ -385,7 +395,7 @@ static void worker_release(struct worker *w) {
         close(w->lock_fd);
     static struct worker *volatile in_use; /* by work threads that a slow disk holds */
     in_use = w;
-    if (uv_loop_close(&in_use->loop) == 0)
+    if (uv_loop_close(&in_use->loop) == 0 && quiet)
         free(w);
 }
 

@@ -1,5 +1,5 @@
 worker_lib = static_library('ei_worker',
-  'attempts.c', 'blocks.c', 'blocks_serve.c', 'blocks_tasks.c', 'disk.c',
+  'attempts.c', 'blocks.c', 'blocks_serve.c', 'delivery.c', 'errands.c', 'shelving.c', 'disk.c',
   'executor.c', 'idle.c',
   'fetch.c',
   'inputs.c',

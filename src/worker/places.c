@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "os/view.h"
 #include "worker/internal.h"
+#include "files/disks.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -133,11 +134,15 @@ static void release(struct sight *s) {
 /* Also where the account keeps tickets and clusters that begin without a --data-dir. A worker that
  * is alone may have been given a directory in which other things lie. */
 static void list_closed(const struct worker *w, struct sight *s) {
-    static const char *const OURS[] = {"exchange", "executor", "logs", "results"};
+    static const char *const OURS[] = {"exchange", "executor", "logs",
+                                       "results",  "blocks",   "shelf"};
     char *clusters = ei_clusters_dir();
     for (size_t i = 0; w->cluster_dir == NULL && i < EI_ARRAY_LEN(OURS); i++)
         put(s, ei_path_join(w->o.data_dir, OURS[i]));
     put(s, ei_strdup(w->cluster_dir != NULL ? w->cluster_dir : w->o.pki_dir));
+    for (size_t i = 1; i < w->disks->count; i++)
+        if (mkdir(w->disks->items[i].top, 0700) == 0 || errno == EEXIST)
+            put(s, ei_strdup(w->disks->items[i].top));
     if (clusters != NULL)
         put(s, clusters);
 }
@@ -213,8 +218,7 @@ static size_t list_open(const struct worker *w, const struct executor *x, struct
     size_t hers = s->count;
     put(s, ei_strdup(w->tables_dir));
     list_tables(s);
-    if (w->shelf_dir != NULL)
-        put(s, ei_strdup(w->shelf_dir));
+    put(s, ei_strdup(w->shelf_dir));
     list_foreign(w, s);
     list_ruled(x->sight, '+', s);
     return hers;
@@ -259,8 +263,7 @@ void ei_worker_send_owner(struct executor *x, ei_reply_fn fn) {
     m.open = open.items;
     m.n_open = open.count;
     m.tables_group = w->tables_group;
-    if (w->shelf_dir != NULL)
-        m.shelf = w->shelf_dir;
+    m.shelf = w->shelf_dir;
     ei_conn_call(x->conn, &m.base, EI_WORKER_EXECUTOR_START_MS, fn, x);
     release(&closed);
     release(&open);

@@ -164,6 +164,7 @@ static void on_open(struct ei_conn *c, void *data) {
     m.directory = r->directory;
     m.accounts = (char *)(uintptr_t)(r->w->o.accounts ? r->w->o.accounts : "");
     m.taken = r->w->taken_dir;
+    m.shelf = r->w->shelf_dir;
     ei_cgroups_member(&r->w->runners.groups, r->group, groups);
     m.groups = groups;
     m.n_groups = EI_GROUP_KINDS;

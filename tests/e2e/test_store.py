@@ -112,7 +112,6 @@ def test_many_files_and_streaming():
     assert fs("-cat", "/out/part-*").strip() == "5"
     ok("mapreduce", "--input", "hdfs:///out", "--map", "cat", "--output", "hdfs:///again")
     assert fs("-cat", "/again/part-*").strip() == "5"
-    assert "takes a path" in refused("run", "--output-dir", "hdfs:///o", "--", "true", code=2)
     fs("-rm", "-r", "-skipTrash", "/many")
 
 
@@ -130,7 +129,7 @@ def test_sql_reads_it():
     ok("sql", "CREATE EXTERNAL TABLE stored AS FROM 'hdfs:///grows.csv'")
     assert ok("sql", "-o", "csv", "SELECT count(*) AS n FROM stored") == "n\n2\n"
     assert "no machine of this cluster" in refused("sql", "FROM 'hdfs://elsewhere/grows.csv'")
-    assert "cannot read the replicated store" in refused("sql", "FROM read_text('hdfs:///grows.csv')")
+    assert "cannot read a URI" in refused("sql", "FROM read_text('hdfs:///grows.csv')")
     assert refused("sql", "FROM 'hdfs:///none.csv'", code=4) == "eider: no file matches hdfs:///none.csv"
 
 
@@ -152,7 +151,7 @@ def test_people_have_their_own_rights():
     block = blocks("/secret.csv")[0]
     assert CLUSTER.rest("GET", f"/v1/blocks/{block['name']}?signature={'0' * 64}",
                         address=block["holders"][0]["address"])[0] == 401
-    assert CLUSTER.rest("GET", "/v1/store/files?path=/&who=admin%20x&signature=" + "0" * 64)[0] == 401
+    assert CLUSTER.rest("GET", "/v1/store/signed/files?path=/&who=admin%20x&signature=" + "0" * 64)[0] == 401
     unsigned = {"changes": [{"change": "put", "path": "/user/anna/x", "blocks": 1}], "blocks": block["name"] + "\n"}
     assert "too few workers have signed" in str(CLUSTER.rest("POST", "/v1/files", unsigned, token=token))
 

@@ -33,7 +33,7 @@ static enum ei_code put(struct ei_names *n, const struct ei_names_user *who, con
                         uint64_t id, unsigned flags) {
     return change(n, who,
                   (struct ei_name_change){EI_NAME_PUT, flags, path, NULL, 0644, 3,
-                                          &(struct ei_block){id, 10, 0}, 1});
+                                          &(struct ei_file_block){id, 10, 0}, 1});
 }
 
 static struct ei_names formatted(void) {
@@ -149,7 +149,7 @@ static void test_random_changes(void **state) {
                 to,
                 (int64_t)ei_rng_below(&r, 02000),
                 (int64_t)ei_rng_below(&r, 200),
-                &(struct ei_block){step, 9, 0},
+                &(struct ei_file_block){step, 9, 0},
                 1};
             const struct ei_names_user *who = ei_rng_below(&r, 2) == 0 ? &ROOT : &ANNA;
             ei_names_encode(&n, &before);

@@ -5,6 +5,7 @@
 #include "gateway/members.h"
 #include "os/os.h"
 #include "text/indices.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -222,7 +223,7 @@ static int read_command(struct json_object *o, Eider__V1__Command *c, struct ei_
     c->open_files = (uint32_t)open_files;
     if (c->n_argv == 0)
         return ei_fail(e, EI_USAGE, "\"argv\" must name a program to run");
-    if ((c->output_directory[0] != '\0' && c->output_directory[0] != '/') ||
+    if ((c->output_directory[0] != '\0' && !ei_is_absolute(c->output_directory)) ||
         (c->directory[0] != '\0' && c->directory[0] != '/'))
         return ei_fail(e, EI_USAGE, "the directories of a step must be absolute paths");
     return 0;
@@ -319,6 +320,9 @@ static int read_job(struct json_object *body, struct ei_http_request *r, Eider__
     if (ei_order_read(body, ei_http_access(r) >= EI_ACCESS_ADMIN, spec, e) != 0 ||
         read_steps(body, spec, e) != 0)
         return -1;
+    for (size_t i = 0; i < spec->n_stages; i++)
+        spec->stages[i]->command->superuser =
+            ei_http_access(r) >= EI_ACCESS_ADMIN && strcmp(spec->user, ei_http_user(r)) == 0;
     put_text(spec, &text);
     spec->kind = ei_strdup("command");
     spec->text = ei_buf_steal(&text);

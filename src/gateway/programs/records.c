@@ -1,6 +1,6 @@
 /* The member "records" of a step: it makes the step one of MapReduce.
  *
- *   {"step": "map", "splits": [[{"path", "begin", "end"}, ...], ...], "reducers": 2}
+ *   {"step": "map", "splits": [[{"path", "begin", "end", "near"}, ...], ...], "reducers": 2}
  *   {"step": "reduce", "from": "map", "output": "/shared/out"}
  *   {"step": "commit", "output": "/shared/out", "parts": 2}
  *
@@ -9,6 +9,7 @@
 #include "gateway/members.h"
 
 #include "base/mem.h"
+#include "model/shelf.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,7 @@ static int read_slice(struct json_object *o, Eider__V1__Split *split, struct ei_
     if (!json_object_is_type(o, json_type_object))
         return ei_fail(e, EI_USAGE, "a slice must be an object with a \"path\"");
     if (ei_text_member(o, "path", &s->path, e) != 0 ||
+        (split->n_slices == 1 && ei_text_member(o, "near", &split->host, e) != 0) ||
         ei_number_member(o, "begin", INT64_MAX, &s->begin, e) != 0 ||
         ei_number_member(o, "end", INT64_MAX, &s->end, e) != 0)
         return -1;
@@ -227,7 +229,8 @@ int ei_records_read(struct json_object *step, const Eider__V1__JobSpec *spec,
         return -1;
     bool parts = s->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH;
     size_t n = strlen(r->output_directory);
-    if (parts && (r->output_directory[0] != '/' || n < 2 || r->output_directory[n - 1] == '/'))
+    if (parts &&
+        (!ei_is_absolute(r->output_directory) || n < 2 || r->output_directory[n - 1] == '/'))
         return ei_fail(e, EI_USAGE,
                        "\"output\" must be an absolute path without a slash at its end");
     s->command->idempotent = true; /* only one attempt's output counts, whoever is first */

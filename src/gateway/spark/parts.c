@@ -4,7 +4,6 @@
 #include "os/os.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,36 +18,6 @@ static void release(struct level *l) {
         free(l->folders[i]);
     free(l->folders);
     *l = (struct level){0};
-}
-
-static int kind_of(const char *value) {
-    char *end;
-    errno = 0;
-    long long n = strtoll(value, &end, 10);
-    bool whole = *end == '\0' && end != value && errno == 0;
-    if (strcmp(value, "__HIVE_DEFAULT_PARTITION__") == 0 ||
-        (whole && n <= INT32_MAX && n >= INT32_MIN))
-        return EI_SPARK_PART_INT;
-    (void)strtod(value, &end);
-    return *end == '\0' && strspn(value, "+-.0123456789eE") == strlen(value) ? EI_SPARK_PART_REAL
-                                                                             : EI_SPARK_PART_TEXT;
-}
-
-/* The outermost folders of a name say where it stands, and all of these what it is. */
-static void note(struct ei_arena *a, struct ei_spark_part **parts, const char *name, size_t len,
-                 unsigned depth) {
-    struct ei_spark_part *p = *parts;
-    while (p != NULL && (strncmp(p->name, name, len) != 0 || p->name[len] != '\0'))
-        p = p->next;
-    if (p == NULL) {
-        p = ei_arena_calloc(a, 1, sizeof *p);
-        p->next = *parts;
-        p->name = ei_arena_strndup(a, name, len);
-        p->depth = depth;
-        *parts = p;
-    }
-    if (p->depth == depth)
-        p->kind = EI_MAX((int)p->kind, kind_of(name + len + 1));
 }
 
 static bool is_folder(const char *path, const struct dirent *d) {
@@ -68,7 +37,7 @@ static void look(struct ei_arena *a, const char *folder, unsigned depth, struct 
             free(path);
             continue;
         }
-        note(a, parts, d->d_name, (size_t)(equal - d->d_name), depth);
+        ei_spark_part_note(a, parts, d->d_name, (size_t)(equal - d->d_name), depth);
         EI_GROW(inner->folders, inner->count, inner->capacity);
         inner->folders[inner->count++] = path;
     }

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "gateway/spark/internal.h"
 #include "os/os.h"
+#include "model/shelf.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -93,7 +94,7 @@ static bool is_model(const struct ei_spark_deed *d) {
 int ei_spark_place_begin(struct ei_session *s, const char *directory, const struct ei_spark_deed *d,
                          struct ei_error *e) {
     int rc = 0;
-    if (d->path == NULL || d->path[0] == '\0')
+    if (d->path == NULL || d->path[0] == '\0' || (ei_is_far(d->path) && !is_model(d)))
         return 0;
     if (ei_session_borrow(s, e) != 0)
         return -1;
@@ -101,7 +102,10 @@ int ei_spark_place_begin(struct ei_session *s, const char *directory, const stru
     if (is_model(d))
         rc = check_target(path, d->replaces, e);
     if (rc == 0 && strstr(d->path, "://") != NULL)
-        rc = ei_fail(e, EI_UNSUPPORTED, "%s: only paths can be written to", d->path);
+        rc =
+            ei_fail(e, EI_UNSUPPORTED,
+                    "%s: models are saved at paths, and rows also at hdfs://, s3:// and webhdfs://",
+                    d->path);
     if (rc == 0)
         make_parents(path);
     if (rc == 0 && d->staged != NULL) {

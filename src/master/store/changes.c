@@ -9,8 +9,6 @@
 #include <stdlib.h>
 
 #define LEAST_COPIES 2u
-#define TRASH_MS INT64_C(86400000)
-#define CHECKPOINT_MS INT64_C(3600000)
 
 struct waiting {
     struct ei_master *m;
@@ -49,16 +47,19 @@ static int submit(struct ei_master *m, struct ei_http_request *r, const struct e
     return 0;
 }
 
-/* An administrator may name the owner of what she makes. */
-static void begin_entry(const struct ei_master *m, struct ei_http_request *r,
+void ei_store_submit(struct ei_master *m, const struct ei_buf *entry) {
+    (void)submit(m, NULL, entry, false, NULL);
+}
+
+static bool begin_entry(const struct ei_master *m, struct ei_http_request *r,
                         struct ei_buf *entry) {
-    bool super = ei_http_access(r) == EI_ACCESS_ADMIN;
-    const char *owner = super ? ei_http_query(r, "owner") : NULL;
     struct ei_buf groups = {0};
-    struct ei_names_user who = ei_store_user(
-        m, owner != NULL && owner[0] != '\0' ? owner : ei_http_user(r), super, &groups);
+    struct ei_names_user who;
+    if (!ei_store_asker(m, r, &who, &groups))
+        return false;
     ei_names_entry_begin(entry, &who, ei_unix_ms());
     ei_buf_release(&groups);
+    return true;
 }
 
 /* A master of the first version would not know the entries of the log. */
@@ -78,7 +79,7 @@ void ei_rest_store_create(struct ei_http_request *r, void *data) {
     struct ei_buf entry = {0};
     struct ei_error e;
     ei_token_create(key, hash);
-    begin_entry(data, r, &entry);
+    (void)begin_entry(data, r, &entry);
     ei_names_entry_add(&entry,
                        &(struct ei_name_change){.kind = EI_NAME_FORMAT, .path = "/", .text = key});
     if (ei_store_no_body(r, &e) != 0 || check_versions(data, &e) != 0 ||
@@ -115,6 +116,10 @@ void ei_rest_store_permit(struct ei_http_request *r, void *data) {
     struct ei_master *m = data;
     struct ei_error e;
     struct ei_holders chosen = {0};
+    struct ei_buf groups = {0};
+    if (!ei_store_asker(m, r, &(struct ei_names_user){0}, &groups))
+        return;
+    ei_buf_release(&groups);
     struct json_object *body = ei_rest_body(r, &e);
     int64_t copies = EI_COPIES_USUAL;
     bool ok = body != NULL && ei_body_known(body, (const char *const[]){"copies", NULL}, &e) == 0 &&
@@ -188,10 +193,9 @@ static int read_kind(struct json_object *o, struct ei_name_change *c, struct ei_
 
 static int read_change(struct json_object *o, struct ei_name_change *c, int64_t *blocks,
                        struct ei_error *e) {
-    static const char *const KNOWN[] = {"change",  "path",  "to",    "owner",  "parents",
-                                        "replace", "deep",  "mode",  "copies", "changed_ms",
-                                        "read_ms", "names", "space", "blocks", NULL};
-    bool parents = false, replace = false, deep = false;
+    static const char *const KNOWN[] = {
+        "change", "path",       "to",      "owner", "parents", "replace", "deep",  "mode",
+        "copies", "changed_ms", "read_ms", "names", "space",   "blocks",  "again", NULL};
     if (read_kind(o, c, e) != 0)
         return -1;
     bool times = c->kind == EI_NAME_TIMES, quota = c->kind == EI_NAME_QUOTA,
@@ -211,12 +215,14 @@ static int read_change(struct json_object *o, struct ei_name_change *c, int64_t 
                     : quota ? "space"
                             : "copies",
                     -1, INT64_MAX, &c->b, e) != 0 ||
-        ei_body_int(o, "blocks", 0, EI_FILE_BLOCKS_MAX, blocks, e) != 0 ||
-        ei_body_flag(o, "parents", &parents, e) != 0 ||
-        ei_body_flag(o, "replace", &replace, e) != 0 || ei_body_flag(o, "deep", &deep, e) != 0)
+        ei_body_int(o, "blocks", 0, EI_FILE_BLOCKS_MAX, blocks, e) != 0)
         return -1;
-    c->flags = (parents ? EI_NAME_PARENTS : 0u) | (replace ? EI_NAME_REPLACE : 0u) |
-               (deep ? EI_NAME_DEEP : 0u);
+    for (unsigned i = 0; i < EI_ARRAY_LEN(EI_NAME_FLAGS); i++) {
+        bool set = false;
+        if (ei_body_flag(o, EI_NAME_FLAGS[i], &set, e) != 0)
+            return -1;
+        c->flags |= (unsigned)set << i;
+    }
     return 0;
 }
 
@@ -226,7 +232,7 @@ static int add_change(const struct ei_master *m, struct json_object *o, struct w
     int64_t count = 0;
     if (read_change(o, &c, &count, e) != 0)
         return -1;
-    struct ei_block *blocks = ei_calloc((size_t)count + 1, sizeof *blocks);
+    struct ei_file_block *blocks = ei_calloc((size_t)count + 1, sizeof *blocks);
     for (; c.block_count < count && ei_block_parse(w->names, &blocks[c.block_count]);
          c.block_count++)
         w->names += EI_BLOCK_NAME - (w->names[EI_BLOCK_NAME - 1] == '\0');
@@ -245,6 +251,8 @@ void ei_rest_files_change(struct ei_http_request *r, void *data) {
     struct ei_error e;
     struct ei_buf entry = {0};
     struct written w = {"", 0};
+    if (!begin_entry(data, r, &entry))
+        return;
     struct json_object *body = ei_rest_body(r, &e),
                        *changes = json_object_object_get(body, "changes");
     int rc =
@@ -254,45 +262,10 @@ void ei_rest_files_change(struct ei_http_request *r, void *data) {
     if (rc == 0 &&
         (!json_object_is_type(changes, json_type_array) || json_object_array_length(changes) == 0))
         rc = ei_fail(&e, EI_USAGE, "\"changes\" must be an array of them");
-    begin_entry(data, r, &entry);
     for (size_t i = 0; rc == 0 && i < json_object_array_length(changes); i++)
         rc = add_change(data, json_object_array_get_idx(changes, i), &w, &entry, &e);
     if (rc != 0 || submit(data, r, &entry, false, &e) != 0)
         ei_http_respond_error(r, &e);
     ei_buf_release(&entry);
     json_object_put(body);
-}
-
-/* ---- the trash ---- */
-
-/* Each hour "Current" gets the time as its name; a day later that goes. */
-static void look_at_trash(const struct ei_name *trash, int64_t now_ms, struct ei_buf *entry) {
-    for (uint32_t i = 0; trash != NULL && trash->sums != NULL && i < trash->count; i++) {
-        const struct ei_name *at = trash->children[i];
-        struct ei_buf path = {0};
-        char *end;
-        int64_t then_ms = strtoll(at->name, &end, 10);
-        ei_name_path(at, &path);
-        char *to = ei_asprintf("%.*s%lld", (int)(path.len - strlen(at->name)), path.data,
-                               (long long)now_ms);
-        if (strcmp(at->name, "Current") == 0 && now_ms - at->read_ms > CHECKPOINT_MS)
-            ei_names_entry_add(entry, &(struct ei_name_change){EI_NAME_RENAME, 0, path.data, to});
-        else if (*end == '\0' && then_ms > 0 && now_ms - then_ms > TRASH_MS)
-            ei_names_entry_add(entry,
-                               &(struct ei_name_change){EI_NAME_REMOVE, EI_NAME_DEEP, path.data});
-        ei_buf_release(&path);
-        free(to);
-    }
-}
-
-void ei_store_empty_trash(struct ei_master *m) {
-    const struct ei_name *homes = ei_name_child(ei_store_names(m)->root, "user");
-    struct ei_buf entry = {0};
-    ei_names_entry_begin(&entry, &(struct ei_names_user){"eider", "", true}, ei_unix_ms());
-    size_t empty = entry.len;
-    for (uint32_t i = 0; homes != NULL && homes->sums != NULL && i < homes->count; i++)
-        look_at_trash(ei_name_child(homes->children[i], ".Trash"), ei_unix_ms(), &entry);
-    if (entry.len > empty)
-        (void)submit(m, NULL, &entry, false, NULL);
-    ei_buf_release(&entry);
 }

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "files/signs.h"
 #include "master/store/store.h"
+#include "model/shelf.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -14,13 +15,22 @@ struct listing {
     const struct ei_master *m;
     struct ei_names_user who;
     struct ei_json json;
-    bool blocks, own, deep; /* own: a process of the cluster asks */
+    bool blocks, deep;
     size_t count;
     struct ei_buf last;
 };
 
 static int put_blocks(struct listing *l, const struct ei_name *file, struct ei_error *e) {
     struct ei_json *j = &l->json;
+    struct ei_buf all = {0};
+    char key[EI_MARK_MAX];
+    ei_buf_puts(&all, l->last.data);
+    for (uint32_t i = 0; i < file->count; i++)
+        ei_buf_printf(&all, "\n%llx", (unsigned long long)file->blocks[i].id);
+    ei_sign(ei_store_names(l->m)->key, "shelf", all.data, key);
+    ei_buf_release(&all);
+    key[EI_SHELF_KEY_BYTES] = '\0';
+    ei_json_text(j, "key", key);
     ei_json_open(j, "blocks", '[');
     for (uint32_t i = 0; i < file->count; i++) {
         struct ei_holders holders = ei_store_holders(l->m, file->blocks[i].id);
@@ -40,7 +50,7 @@ static int put_blocks(struct listing *l, const struct ei_name *file, struct ei_e
             ei_json_open(j, NULL, '{');
             ei_json_text(j, "name", n->name);
             ei_json_text(j, "address", n->peer->address);
-            if (l->own) {
+            if (l->who.super) {
                 ei_json_text(j, "host_id", n->peer->host_id);
                 ei_json_text(j, "directory", n->directory);
             }
@@ -69,7 +79,8 @@ static int put_name(struct listing *l, const struct ei_name *at, struct ei_error
     ei_json_int(j, "changed_ms", at->changed_ms);
     ei_json_int(j, "read_ms", at->read_ms);
     if (at->sums != NULL) {
-        ei_json_uint(j, "children", at->count);
+        ei_json_uint(j, "children",
+                     at->count - (at->parent == NULL && ei_name_child(at, EI_NAMES_OWN) != NULL));
         ei_json_int(j, "names", sums.names);
         ei_json_int(j, "files", sums.files);
         ei_json_int(j, "space", sums.space);
@@ -95,6 +106,8 @@ static int put_inside(struct listing *l, const struct ei_name *directory, const 
     for (uint32_t i = last != NULL ? ei_name_rank(directory, last) : 0;
          rc == 0 && i < directory->count && l->count < PAGE; i++) {
         const struct ei_name *child = directory->children[i];
+        if (ei_name_is_hidden(child))
+            continue;
         bool was_put = last != NULL && strcmp(child->name, last) == 0;
         rc = was_put ? 0 : put_name(l, child, e);
         if (rc == 0 && l->deep && child->sums != NULL)
@@ -190,10 +203,11 @@ static int list(struct ei_http_request *r, struct listing *l, struct ei_error *e
     return put_inside(l, at, strlen(after) > own ? after + own : NULL, e);
 }
 
-static void answer(struct ei_http_request *r, const struct ei_master *m, const char *user,
-                   bool super, bool own) {
+void ei_rest_files(struct ei_http_request *r, void *data) {
     struct ei_buf groups = {0};
-    struct listing l = {.m = m, .who = ei_store_user(m, user, super, &groups), .own = own};
+    struct listing l = {.m = data};
+    if (!ei_store_asker(data, r, &l.who, &groups))
+        return;
     struct ei_error e;
     ei_json_open(&l.json, NULL, '{');
     ei_json_open(&l.json, "files", '[');
@@ -209,21 +223,4 @@ static void answer(struct ei_http_request *r, const struct ei_master *m, const c
     }
     ei_buf_release(&l.last);
     ei_buf_release(&groups);
-}
-
-void ei_rest_files(struct ei_http_request *r, void *data) {
-    answer(r, data, ei_http_user(r), ei_http_access(r) == EI_ACCESS_ADMIN, false);
-}
-
-void ei_rest_files_signed(struct ei_http_request *r, void *data) {
-    const char *who = text_of(r, "who");
-    struct ei_error e;
-    if (ei_is_signed(ei_store_names(data)->key, "ask", who, ei_http_query(r, "signature")) &&
-        strchr(who, ' ') != NULL) {
-        answer(r, data, strchr(who, ' ') + 1, strncmp(who, "admin ", 6) == 0, true);
-        return;
-    }
-    (void)ei_fail(&e, EI_UNAUTHENTICATED,
-                  "this is for the cluster's own processes: people ask /v1/files");
-    ei_http_respond_error(r, &e);
 }

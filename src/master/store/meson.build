@@ -1,1 +1,1 @@
-master_sources += files('places.c', 'list.c', 'changes.c', 'report.c', 'part.c')
+master_sources += files('places.c', 'list.c', 'changes.c', 'report.c', 'tidy.c', 'part.c')

@@ -6,7 +6,6 @@
 
 #define PATIENCE_MS 60000 /* most workers that go come back within it */
 #define STEP_EVERY_US 20000
-#define TRASH_EVERY_US INT64_C(600000000)
 
 static const struct ei_http_route table[] = {
     {"GET", "/v1/store", EI_ACCESS_READ, 0, ei_rest_store,
@@ -24,12 +23,16 @@ static const struct ei_http_route table[] = {
      "it, below it; "
      "?blocks=1: with blocks and their holders. With \"next\" in the answer there is more: "
      "?after=NEXT"},
-    {"GET", "/v1/store/files", EI_ACCESS_PUBLIC, 0, ei_rest_files_signed,
-     "The same for workers and gateways, which sign with the store's key."},
     {"POST", "/v1/files", EI_ACCESS_SUBMIT, 16u << 20, ei_rest_files_change,
      "Changes names: {\"changes\":[{\"change\":\"mkdir\",\"path\":\"/a\"}]}; also put, append, "
      "remove, rename, chmod, chown, "
      "times, copies, quota."},
+    {"GET", "/v1/store/signed/files", EI_ACCESS_PUBLIC, 0, ei_rest_files,
+     "GET /v1/files for workers and gateways, which sign with the store's key."},
+    {"POST", "/v1/store/signed/files", EI_ACCESS_PUBLIC, 4u << 20, ei_rest_files_change,
+     "POST /v1/files for them."},
+    {"POST", "/v1/store/signed/permit", EI_ACCESS_PUBLIC, 1024, ei_rest_store_permit,
+     "POST /v1/store/permit for them.", true},
 };
 
 static const struct ei_master_message messages[] = {{EI_MSG_BLOCK_REPORT, ei_store_on_report}};
@@ -51,10 +54,7 @@ static void look(struct ei_master *m, int64_t now_us) {
     if (ei_store_names(m)->root == NULL)
         return;
     ei_store_repair(m, now_us);
-    if (now_us >= m->store->trash_us) {
-        m->store->trash_us = now_us + TRASH_EVERY_US;
-        ei_store_empty_trash(m);
-    }
+    ei_store_tidy(m, now_us);
 }
 
 static int64_t turn(struct ei_master *m, int64_t now_us) {

@@ -4,6 +4,7 @@
 #include "master/rights/may.h"
 #include "master/store/store.h"
 #include "os/os.h"
+#include "files/signs.h"
 
 #include <json-c/json.h>
 #include <stdlib.h>
@@ -33,10 +34,7 @@ struct ei_names *ei_store_names(const struct ei_master *m) {
 }
 
 int ei_store_exists(const struct ei_master *m, struct ei_error *e) {
-    return ei_store_names(m)->root != NULL
-               ? 0
-               : ei_fail(e, EI_UNSUPPORTED,
-                         "this cluster has no replicated store: `eider store create` makes it");
+    return ei_store_names(m)->root != NULL ? 0 : ei_fail(e, EI_UNSUPPORTED, EI_NO_STORE);
 }
 
 int ei_store_no_body(struct ei_http_request *r, struct ei_error *e) {
@@ -46,13 +44,30 @@ int ei_store_no_body(struct ei_http_request *r, struct ei_error *e) {
     return rc;
 }
 
-struct ei_names_user ei_store_user(const struct ei_master *m, const char *name, bool super,
-                                   struct ei_buf *groups) {
+bool ei_store_asker(const struct ei_master *m, struct ei_http_request *r, struct ei_names_user *who,
+                    struct ei_buf *groups) {
+    const char *name = ei_http_user(r), *given = ei_http_query(r, "owner"),
+               *signer = ei_http_query(r, "who");
+    bool super = ei_http_access(r) == EI_ACCESS_ADMIN;
+    struct ei_error e;
     size_t at = 0;
+    if (ei_http_route_of(r)->access != EI_ACCESS_PUBLIC) {
+        name = super && given != NULL && given[0] != '\0' ? given : name;
+    } else if (signer != NULL && strchr(signer, ' ') != NULL && ei_store_names(m)->root != NULL &&
+               ei_is_signed(ei_store_names(m)->key, "ask", signer, ei_http_query(r, "signature"))) {
+        name = strchr(signer, ' ') + 1;
+        super = strncmp(signer, "admin ", 6) == 0;
+    } else {
+        (void)ei_fail(&e, EI_UNAUTHENTICATED,
+                      "this is for the cluster's own processes: people ask /v1/files");
+        ei_http_respond_error(r, &e);
+        return false;
+    }
     ei_buf_putc(groups, ',');
     for (const char *group; (group = ei_rights_group(&m->state, name, &at)) != NULL;)
         ei_buf_printf(groups, "%s,", group);
-    return (struct ei_names_user){name, groups->data, super};
+    *who = (struct ei_names_user){name, groups->data, super};
+    return true;
 }
 
 /* ---- nodes ---- */
@@ -99,6 +114,14 @@ void ei_store_node_away(struct ei_master *m, const struct ei_peer *p) {
     s->again = true;
 }
 
+uint64_t ei_store_disk_bytes(const struct ei_store_node *n) {
+    return n->disk_bytes > 0 ? n->disk_bytes : n->peer->disk_total_bytes;
+}
+
+uint64_t ei_store_free_bytes(const struct ei_store_node *n) {
+    return n->disk_bytes > 0 ? n->free_bytes : n->peer->disk_free_bytes;
+}
+
 void ei_store_view(struct ei_master *m) {
     struct ei_store_part *s = m->store;
     int64_t now_us = ei_now_us();
@@ -110,10 +133,10 @@ void ei_store_view(struct ei_master *m) {
         *v = (struct ei_place_node){.up = p != NULL && n->told_all};
         if (p == NULL)
             continue;
-        uint64_t total = EI_MAX(p->disk_total_bytes, (uint64_t)1),
-                 room = EI_MIN(p->disk_free_bytes, total);
+        uint64_t total = EI_MAX(ei_store_disk_bytes(n), (uint64_t)1),
+                 room = EI_MIN(ei_store_free_bytes(n), total);
         v->leaving = ei_node_leaves(m, p->name);
-        v->full = p->low_disk || p->bad_disk != NULL ||
+        v->full = (n->disk_bytes == 0 && (p->low_disk || p->bad_disk != NULL)) ||
                   (total > 1 && room < EI_MIN(total / FREE_PART, FREE_ENOUGH));
         v->busy = n->copies >= ORDERS_MAX || n->copy_bytes >= ORDER_BYTES_MAX ||
                   (n->failed_us != 0 && now_us < n->failed_us + FAILED_US);
@@ -202,6 +225,8 @@ void ei_store_on_report(struct ei_session *l, const struct ei_message *msg) {
     n->bytes = r->bytes;
     n->unchecked = r->unchecked;
     n->bad = r->bad;
+    n->disk_bytes = r->disk_bytes;
+    n->free_bytes = r->free_bytes;
     free(n->directory);
     n->directory = ei_strdup(r->directory);
     for (size_t k = 0; k < r->n_have; k++)
@@ -243,7 +268,7 @@ static void order_remove(struct ei_store_part *s, struct orders *all, size_t nod
 }
 
 static void order_copy(struct ei_store_part *s, struct orders *all, size_t node,
-                       const struct ei_block *block, struct ei_store_block *b,
+                       const struct ei_file_block *block, struct ei_store_block *b,
                        struct ei_arena *memory) {
     struct orders *o = &all[node];
     struct ei_store_node *n = &s->nodes[node];
@@ -291,7 +316,7 @@ static bool look_at(struct ei_master *m, struct orders *all, struct ei_arena *me
         return true;
     struct ei_place_step step =
         ei_place_decide(&s->places, &b->holders, file->copies, now_us < s->patient_us);
-    const struct ei_block *block = file->blocks;
+    const struct ei_file_block *block = file->blocks;
     s->again = s->again || step.what == EI_PLACE_LATER;
     while (step.what == EI_PLACE_COPY && block->id != id)
         block++;

@@ -39,8 +39,8 @@ static void put_worker(const struct ei_master *m, const char *name, struct ei_js
                                        : "alive");
     ei_json_uint(j, "blocks", n->blocks);
     ei_json_uint(j, "bytes", n->bytes);
-    ei_json_uint(j, "disk_bytes", up ? p->disk_total_bytes : 0);
-    ei_json_uint(j, "free_bytes", up ? p->disk_free_bytes : 0);
+    ei_json_uint(j, "disk_bytes", up ? ei_store_disk_bytes(n) : 0);
+    ei_json_uint(j, "free_bytes", up ? ei_store_free_bytes(n) : 0);
     ei_json_uint(j, "copying", n->copies);
     ei_json_uint(j, "unchecked", n->unchecked);
     ei_json_uint(j, "bad", n->bad);

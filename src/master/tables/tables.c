@@ -2,6 +2,8 @@
 #include "base/mem.h"
 #include "master/jobs/jobs.h"
 #include "os/os.h"
+#include "master/tables/use.h"
+#include "model/shelf.h"
 
 #include <json-c/json.h>
 
@@ -190,7 +192,7 @@ static void on_list(struct ei_session *l, const struct ei_message *msg) {
 
 static bool split_reads(const Eider__V1__Split *split, const char *directory) {
     for (size_t i = 0; i < split->n_slices; i++)
-        if (ei_path_is_below(split->slices[i]->path, directory))
+        if (ei_path_is_below(ei_unshelved(split->slices[i]->path), directory))
             return true;
     return false;
 }
@@ -201,6 +203,8 @@ static bool job_reads(const struct ei_job *job, const char *directory) {
         return false;
     for (size_t i = 0; i < job->spec->n_stages; i++) {
         const Eider__V1__StageSpec *s = job->spec->stages[i];
+        if (s->files != NULL && ei_is_far(directory) && strcmp(s->files->directory, directory) == 0)
+            return true;
         for (size_t k = 0; k < s->n_splits; k++)
             if (split_reads(s->splits[k], directory))
                 return true;
@@ -209,6 +213,14 @@ static bool job_reads(const struct ei_job *job, const char *directory) {
                 return true;
     }
     return false;
+}
+
+bool ei_directory_is_used(const struct ei_master *m, const char *directory, bool *over) {
+    bool used = false;
+    ei_commits_use(m, directory, &used, over);
+    for (size_t k = 0; k < ei_jobs_count(m) && !used; k++)
+        used = job_reads(ei_job_at(m, k), directory);
+    return used;
 }
 
 static void on_paths_in_use(struct ei_session *l, const struct ei_message *msg) {
@@ -220,11 +232,8 @@ static void on_paths_in_use(struct ei_session *l, const struct ei_message *msg) 
     reply.n_over = m->n_paths;
     reply.over = ei_calloc(m->n_paths, sizeof *reply.over);
     for (size_t i = 0; i < m->n_paths; i++) {
-        bool used = false, over = false;
-        ei_commits_use(master, m->paths[i], &used, &over);
-        for (size_t k = 0; k < ei_jobs_count(master) && !used; k++)
-            used = job_reads(ei_job_at(master, k), m->paths[i]);
-        reply.used[i] = used;
+        bool over = false;
+        reply.used[i] = ei_directory_is_used(master, m->paths[i], &over);
         reply.over[i] = over;
     }
     ei_conn_reply(l->conn, msg->request, &reply.base);

@@ -356,7 +356,7 @@ static int load_node(struct ei_binder *b, struct json_object *node, int depth,
 static int load_managed(struct ei_binder *b, const Eider__V1__CatalogEntry *entry,
                         struct ei_table_facts **out, struct ei_error *e) {
     struct ei_manifest m;
-    if (ei_manifest_read(entry->sql, &m, e) != 0)
+    if (ei_manifest_read(b->in->host, entry->sql, &m, e) != 0)
         return -1;
     char *list = ei_manifest_list(&m);
     struct ei_table_argument argument = {NULL, list};
@@ -690,7 +690,7 @@ void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env) {
 
 static void make_absolute(struct json_object *holder, const char *key, const char *directory) {
     const char *path = ei_tree_str(holder, key);
-    char *absolute = ei_is_store_uri(path) ? ei_strdup(path) : ei_path_absolute(path, directory);
+    char *absolute = ei_path_absolute(path, directory);
     json_object_object_add(holder, key, json_object_new_string(absolute));
     free(absolute);
 }

@@ -170,7 +170,7 @@ static int copy(const struct ei_prepare_input *in, struct ei_binder *b,
     struct ei_plan_schema schema = {0};
     struct ei_projection projection = {0};
     int rc = ei_write_from_copy(s, in->directory, &out->write, e);
-    if (rc == 0)
+    if (rc == 0 && !ei_is_far(out->write->target))
         rc = ei_may_touch(in, out->write->target, EI_MAY_WRITE, e);
     if (rc == 0)
         rc = ei_prepare_query(in, b, s->query, &schema, &out->spec, e);
@@ -203,13 +203,14 @@ static int write_table(const struct ei_prepare_input *in, struct ei_binder *b,
                        const struct ei_plan_schema *query, const int *from, struct ei_prepared *out,
                        struct ei_error *e) {
     struct ei_projection projection = {0};
-    int rc = ei_mkdirs(in->host->tables_dir, 0700, e);
+    int rc = ei_is_far(out->write->target) ? 0 : ei_mkdirs(in->host->tables_dir, 0700, e);
     if (rc == 0)
         rc = ei_projection_table(&out->table->columns, from, &projection, e);
     if (rc == 0)
         rc = ei_write_begin(out->write, in, e);
     if (rc == 0)
         rc = ei_output_attach(b, out->spec, out->write, query, &projection, e);
+    out->table->host = in->host;
     out->table->name = out->entry->name;
     out->table->token = out->write->token;
     out->table->directory = out->write->target;
@@ -290,7 +291,7 @@ static int insert_into(const struct ei_prepare_input *in, struct ei_binder *b,
                        struct ei_prepared *out, struct ei_error *e) {
     struct ei_plan_schema schema = {0};
     struct ei_manifest m;
-    if (ei_manifest_read(there->sql, &m, e) != 0)
+    if (ei_manifest_read(in->host, there->sql, &m, e) != 0)
         return -1;
     int *from = ei_calloc(m.columns.count, sizeof *from);
     int rc = ei_prepare_query(in, b, s->query, &schema, &out->spec, e);

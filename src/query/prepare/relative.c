@@ -13,6 +13,8 @@
 #include <string.h>
 #include <strings.h>
 
+#define NAMES_BYTES_MAX (4u << 20)
+
 static const struct {
     const char *name, *column; /* the one with the path; NULL: none */
 } READERS[] = {{"glob", "file"},
@@ -85,9 +87,7 @@ void ei_argument_absolute(struct json_object *argument, const char *directory) {
     const char *path = ei_tree_is_ref(argument)                      ? ei_tree_ref_part(argument, 0)
                        : json_object_is_type(text, json_type_string) ? json_object_get_string(text)
                                                                      : NULL;
-    char *absolute = path == NULL            ? NULL
-                     : ei_is_store_uri(path) ? ei_strdup(path)
-                                             : ei_path_absolute(path, directory);
+    char *absolute = path == NULL ? NULL : ei_path_absolute(path, directory);
     if (ei_tree_is_ref(argument))
         json_object_array_put_idx(ei_tree_get(argument, "column_names"), 0,
                                   json_object_new_string(absolute));
@@ -99,7 +99,7 @@ void ei_argument_absolute(struct json_object *argument, const char *directory) {
 }
 
 struct paths {
-    const char *stored;             /* one of the replicated store, or NULL */
+    const char *stored;             /* a URI, or NULL */
     size_t below, beside, absolute; /* the user's directory; of ../x the whole path is shown */
 };
 
@@ -109,7 +109,7 @@ static bool count(void *data, struct json_object *node) {
     if (!ei_tree_is(node, "class", "CONSTANT") || !json_object_is_type(value, json_type_string))
         return true;
     const char *path = json_object_get_string(value);
-    if (ei_is_store_uri(path))
+    if (ei_is_far(path))
         p->stored = path;
     else if (path[0] == '/')
         p->absolute++;
@@ -145,29 +145,65 @@ static int put_text(struct ei_binder *b, struct json_object *argument, struct ei
     return rc;
 }
 
-/* (SELECT * REPLACE (substr(file, 12) AS file) FROM glob('/home/anna/x')) */
-static int cut_names(struct ei_binder *b, const char *directory, size_t reader,
+/* The node becomes (SELECT ...); a FROM of it is the call. */
+static int put_query(struct ei_binder *b, const char *sql, bool from_call, size_t reader,
                      struct json_object *node, struct ei_error *e) {
-    const char *column = READERS[reader].column, *alias = ei_tree_str(node, "alias");
-    size_t slash = directory[strlen(directory) - 1] != '/';
-    char *sql = ei_asprintf("SELECT * REPLACE (substr(%s, %zu) AS %s) FROM x", column,
-                            strlen(directory) + slash + 1, column);
+    const char *alias = ei_tree_str(node, "alias");
     struct json_object *tree = NULL;
-    int rc = ei_binder_parse(b, sql, &tree, e);
-    free(sql);
-    if (rc != 0)
+    if (ei_binder_parse(b, sql, &tree, e) != 0)
         return -1;
     struct json_object *query = ei_tree_get(ei_tree_at(ei_tree_get(tree, "statements"), 0), "node");
     struct json_object *aliases = ei_tree_copy(ei_tree_get(node, "column_name_alias"));
     struct json_object *derived =
         ei_tree_derived(json_object_get(query), alias[0] != '\0' ? alias : READERS[reader].name);
-    struct json_object *call = ei_tree_copy(node);
-    ei_tree_set(call, "column_name_alias", json_object_new_array());
-    ei_tree_set(query, "from_table", call);
+    if (from_call) {
+        struct json_object *call = ei_tree_copy(node);
+        ei_tree_set(call, "column_name_alias", json_object_new_array());
+        ei_tree_set(query, "from_table", call);
+    }
     ei_tree_set(derived, "column_name_alias", aliases);
     ei_tree_overwrite(node, derived);
     json_object_put(tree);
     return 0;
+}
+
+/* (SELECT * REPLACE (substr(file, 12) AS file) FROM glob('/home/anna/x')) */
+static int cut_names(struct ei_binder *b, const char *directory, size_t reader,
+                     struct json_object *node, struct ei_error *e) {
+    const char *column = READERS[reader].column;
+    size_t slash = directory[strlen(directory) - 1] != '/';
+    char *sql = ei_asprintf("SELECT * REPLACE (substr(%s, %zu) AS %s) FROM x", column,
+                            strlen(directory) + slash + 1, column);
+    int rc = put_query(b, sql, true, reader, node, e);
+    free(sql);
+    return rc;
+}
+
+static int add_name(void *data, struct json_object *file, struct ei_error *e) {
+    struct ei_buf *names = data;
+    if (!ei_far_is_directory(file))
+        ei_buf_printf(names, "%s//////", ei_files_text(file, "uri"));
+    return names->len > NAMES_BYTES_MAX
+               ? ei_fail(e, EI_LIMIT, "glob(): the names are longer than %u MiB together",
+                         NAMES_BYTES_MAX >> 20)
+               : 0;
+}
+
+/* glob() of a URI: its names as one text, which is far cheaper than a list of as many. */
+static int list_far(struct ei_binder *b, const char *pattern, size_t reader,
+                    struct json_object *node, struct ei_error *e) {
+    const struct ei_prepare_input *in = ei_binder_input(b);
+    struct ei_far *f = ei_agent_take(in->host->agent, ei_rights_in_store(in));
+    struct ei_buf names = {0}, sql = {0};
+    int rc = ei_agent_give(f, ei_far_list(f, EI_FAR_MATCH, pattern, add_name, &names, e));
+    ei_buf_puts(&sql, "SELECT unnest(string_split(");
+    ei_buf_sql_string(&sql, names.len > 0 ? names.data : "");
+    ei_buf_puts(&sql, ", '//////')[:-2]) AS file");
+    if (rc == 0 || e->code == EI_NOT_FOUND)
+        rc = put_query(b, sql.data, false, reader, node, e);
+    ei_buf_release(&names);
+    ei_buf_release(&sql);
+    return rc;
 }
 
 int ei_relative_expand(struct ei_binder *b, struct json_object *node, bool *changed,
@@ -184,12 +220,16 @@ int ei_relative_expand(struct ei_binder *b, struct json_object *node, bool *chan
     if (put_text(b, first, e) != 0)
         return -1;
     ei_tree_walk(first, count, &paths);
+    if (paths.stored != NULL && strcmp(READERS[reader].name, "glob") == 0 &&
+        ei_tree_is(first, "class", "CONSTANT")) {
+        *changed = true;
+        return list_far(b, paths.stored, reader, node, e);
+    }
     if (paths.stored != NULL)
-        return ei_fail(
-            e, EI_UNSUPPORTED,
-            "%s: %s cannot read the replicated store; read_csv, read_json, read_parquet, "
-            "read_lines and read_access_log can",
-            paths.stored, READERS[reader].name);
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "%s: %s cannot read a URI; read_csv, read_json, read_parquet, "
+                       "read_lines and read_access_log can",
+                       paths.stored, READERS[reader].name);
     if (paths.below + paths.beside == 0)
         return 0;
     ei_argument_absolute(first, directory);

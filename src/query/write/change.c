@@ -37,7 +37,7 @@ static void clean_work(struct ei_query *q) {
     struct ei_error ignored;
     struct ei_prepared *p = &q->prepared;
     if (p->old_directory != NULL)
-        (void)ei_grave_mark(p->old_directory, &ignored);
+        (void)ei_grave_mark(q->host, p->old_directory, &ignored);
     if (p->after == EI_AFTER_WRITE && p->table != NULL && p->table->base != NULL)
         ei_table_write_clean(p->table);
 }
@@ -198,7 +198,7 @@ static void name_manifest(struct ei_prepared *p) {
 static void rebase_work(struct ei_query *q) {
     struct ei_table_write *t = q->prepared.table;
     if (t->manifest != NULL)
-        (void)remove(t->manifest);
+        ei_kept_remove(q->host->agent, t->manifest);
     t->round++;
     q->work_rc = ei_table_write_manifest(t, t->directory, &q->error);
 }
@@ -318,7 +318,7 @@ static void commit_work(struct ei_query *q) {
         !base_is_gone(q))
         undo_work(q); /* files that were moved before the list could be written */
     if (q->work_rc == 0 && q->commits && p->table != NULL && p->table->base == NULL)
-        p->table->made = ei_grave_is_marked(p->table->directory);
+        p->table->made = ei_grave_is_marked(q->host, p->table->directory);
     ei_written_release(&list);
 }
 

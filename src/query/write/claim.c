@@ -63,26 +63,32 @@ static int take(const struct ei_write *w, struct ei_error *e) {
                    w->staging);
 }
 
-/* In the form in which tasks list their files. */
-static int write_list(const struct ei_write *w, const char *path, const struct ei_written_list *l,
-                      struct ei_error *e) {
+char *ei_claim_list(const struct ei_written_list *l) {
     struct ei_buf text = {0};
-    int rc = 0;
     ei_buf_puts(&text, "{\"rows\":[");
-    for (size_t i = 0; rc == 0 && i < l->count; i++) {
+    for (size_t i = 0; i < l->count; i++) {
         const struct ei_written *f = &l->items[i];
-        char *from = ei_path_join(w->staging, f->path);
-        if (access(from, F_OK) != 0)
-            rc = ei_write_unseen(from, e);
         ei_buf_puts(&text, i == 0 ? "[" : ",[");
         ei_buf_json_string(&text, f->path, strlen(f->path));
         ei_buf_printf(&text, ",%" PRIu64 ",%" PRIu64 "]", f->bytes, f->rows);
-        free(from);
     }
     ei_buf_puts(&text, "]}");
+    return ei_buf_steal(&text);
+}
+
+static int write_list(const struct ei_write *w, const char *path, const struct ei_written_list *l,
+                      struct ei_error *e) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < l->count; i++) {
+        char *from = ei_path_join(w->staging, l->items[i].path);
+        if (access(from, F_OK) != 0)
+            rc = ei_write_unseen(from, e);
+        free(from);
+    }
+    char *text = ei_claim_list(l);
     if (rc == 0)
-        rc = ei_slip_write(path, 0666, text.data, e);
-    ei_buf_release(&text);
+        rc = ei_slip_write(path, 0666, text, e);
+    free(text);
     return rc;
 }
 
@@ -109,6 +115,8 @@ int ei_claim_take(const struct ei_write *w, struct ei_written_list *l, struct ei
 bool ei_claim_end(const struct ei_write *w) {
     if (w->claim == NULL)
         return true; /* it was ours alone */
+    if (ei_is_far(w->claim))
+        return ei_far_claim_end(w);
     char *ended = ei_path_join(w->staging, ENDED);
     bool ours = rename(w->claim, ended) == 0;
     free(ended);

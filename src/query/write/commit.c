@@ -41,6 +41,12 @@ static Eider__V1__FileCommit *commit_message(const struct ei_prepared *p) {
     m->token = ei_strdup(w->token);
     m->staging = ei_strdup(w->staging);
     m->old_directory = copy(p->old_directory);
+    if (w->agent != NULL) {
+        Eider__V1__Asker asker = EIDER__V1__ASKER__INIT;
+        asker.user = w->user != NULL ? w->user : asker.user;
+        asker.access = w->super ? EI_ACCESS_ADMIN : EI_ACCESS_SUBMIT;
+        m->asker = ei_message_copy(&asker.base);
+    }
     if (p->table == NULL)
         return m;
     const struct ei_plan_schema *columns = &p->table->columns;
@@ -76,7 +82,8 @@ static void add_stage(const struct ei_prepared *p) {
 }
 
 int ei_commit_attach(const struct ei_prepare_input *in, struct ei_prepared *p, struct ei_error *e) {
-    if (ei_left_note(in, p->write, e) != 0 || ei_claim_create(p->write->staging, e) != 0)
+    if (!ei_is_far(p->write->staging) &&
+        (ei_left_note(in, p->write, e) != 0 || ei_claim_create(p->write->staging, e) != 0))
         return -1;
     add_stage(p);
     return 0;
@@ -84,7 +91,7 @@ int ei_commit_attach(const struct ei_prepare_input *in, struct ei_prepared *p, s
 
 /* ---- out of it ---- */
 
-static struct ei_write *write_of(const Eider__V1__FileCommit *m) {
+static struct ei_write *write_of(const struct ei_query_host *h, const Eider__V1__FileCommit *m) {
     struct ei_write *w = ei_calloc(1, sizeof *w);
     w->form = (enum ei_write_form)EI_MIN(m->form, (uint32_t)EI_WRITE_APPEND);
     w->target = ei_strdup(m->target);
@@ -94,12 +101,18 @@ static struct ei_write *write_of(const Eider__V1__FileCommit *m) {
     w->token = ei_strdup(m->token);
     w->staging = ei_strdup(m->staging);
     w->claim = ei_asprintf("%s/claim-%016" PRIx64, m->staging, ei_random_u64());
+    if (m->asker != NULL) {
+        w->agent = h->agent;
+        w->user = m->asker->user[0] != '\0' ? ei_strdup(m->asker->user) : NULL;
+        w->super = m->asker->access == EI_ACCESS_ADMIN;
+    }
     w->settled = true; /* graves.c removes what is left */
     return w;
 }
 
-void ei_commit_restore(const Eider__V1__FileCommit *m, struct ei_prepared *out) {
-    *out = (struct ei_prepared){.after = EI_AFTER_WRITE, .write = write_of(m)};
+void ei_commit_restore(const struct ei_query_host *h, const Eider__V1__FileCommit *m,
+                       struct ei_prepared *out) {
+    *out = (struct ei_prepared){.after = EI_AFTER_WRITE, .write = write_of(h, m)};
     if (m->old_directory[0] != '\0')
         out->old_directory = ei_strdup(m->old_directory);
     if (m->table == NULL || m->table->entry == NULL)
@@ -113,6 +126,7 @@ void ei_commit_restore(const Eider__V1__FileCommit *m, struct ei_prepared *out) 
         ei_schema_add(&t->columns, m->columns[i]->name, m->columns[i]->type);
     if (m->base_list[0] != '\0')
         t->base = ei_strdup(m->base_list);
+    t->host = h;
     t->name = out->entry->name;
     t->directory = out->write->target;
     t->token = strrchr(out->write->claim, '-') + 1; /* two gateways do not write the same list */

@@ -194,8 +194,9 @@ int ei_write_from_copy(const struct ei_statement *s, const char *directory, stru
     for (size_t i = 0; i < s->option_count; i++)
         if (check_option(&s->options[i], e) != 0)
             return -1;
-    if (strstr(s->target, "://") != NULL)
-        return ei_fail(e, EI_UNSUPPORTED, "COPY writes to paths, not to %s", s->target);
+    if (strstr(s->target, "://") != NULL && !ei_is_far(s->target))
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "COPY writes to paths, hdfs://, s3:// and webhdfs://, not to %s", s->target);
     if (read_format(s, ending, &format, e) != 0)
         return -1;
     if (partition != NULL && partition->count == 0)

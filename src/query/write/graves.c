@@ -7,7 +7,8 @@
  *
  * Every gateway looks for both from time to time. What is older than any planning takes goes once
  * the master knows of no job that reads or writes there; of a job that has ended, at once. All of
- * it lies on disk: it does not matter which gateway made it, or whether it still runs. */
+ * it lies on disk: it does not matter which gateway made it, or whether it still runs. In the
+ * replicated store the leader does the same (master/store/tidy.c). */
 #include "query/internal.h"
 #include "base/mem.h"
 #include "os/os.h"
@@ -19,8 +20,6 @@
 #include <unistd.h>
 
 #define LOOK_MS 5000
-#define AGE_MS 30000
-#define MARK ".dropped"
 #define PATH_MAX_BYTES 65536
 #define SUBMITTED_AFTER 4 /* times the age: a gateway may have waited for a master */
 #define FOUND_MAX 1000    /* at a time */
@@ -42,16 +41,16 @@ struct ei_graves {
     bool busy, closing, closed;
 };
 
-int ei_grave_mark(const char *directory, struct ei_error *e) {
-    char *path = ei_path_join(directory, MARK);
-    int rc = ei_write_file_atomic(path, 0666, "", 0, e);
+int ei_grave_mark(const struct ei_query_host *h, const char *directory, struct ei_error *e) {
+    char *path = ei_path_join(directory, EI_DROPPED_MARK);
+    int rc = ei_kept_write(h->agent, path, "", e);
     free(path);
     return rc;
 }
 
-bool ei_grave_is_marked(const char *directory) {
-    char *path = ei_path_join(directory, MARK);
-    bool marked = access(path, F_OK) == 0;
+bool ei_grave_is_marked(const struct ei_query_host *h, const char *directory) {
+    char *path = ei_path_join(directory, EI_DROPPED_MARK);
+    bool marked = ei_kept_exists(h->agent, path);
     free(path);
     return marked;
 }
@@ -87,7 +86,7 @@ static bool is_older(const char *path, uint64_t age_ms) {
 }
 
 static void look_at_table(struct ei_graves *s, char *directory) {
-    char *mark = ei_path_join(directory, MARK);
+    char *mark = ei_path_join(directory, EI_DROPPED_MARK);
     if (is_older(mark, s->age_ms))
         add(s, (struct grave){.directory = directory, .old = true});
     else
@@ -123,6 +122,8 @@ static void look_work(uv_work_t *work) {
     struct ei_graves *s = work->data;
     char *notes = ei_path_join(s->host->tables_dir, EI_LEFT_NOTES);
     ei_left_sweep(s->host);
+    if (s->host->shelf != NULL)
+        ei_shelf_tidy(s->host->shelf);
     look_into(s, notes, look_at_note);
     look_into(s, s->host->tables_dir, look_at_table);
     free(notes);
@@ -195,7 +196,7 @@ void ei_graves_start(struct ei_query_host *h) {
     struct ei_graves *s = ei_calloc(1, sizeof *s);
     uint64_t age_ms = ei_env_number("EIDER_TEST_DROPPED_AGE_MS");
     s->host = h;
-    s->age_ms = age_ms > 0 ? age_ms : AGE_MS;
+    s->age_ms = age_ms > 0 ? age_ms : EI_DROPPED_AGE_MS;
     s->look_ms = EI_MIN(s->age_ms, LOOK_MS);
     s->work.data = s->timer.data = s;
     (void)uv_timer_init(h->loop, &s->timer);

@@ -24,6 +24,7 @@ struct ei_left {
     struct ei_query_host *host;
     uint64_t job;
     char *staging, *note; /* NULL: not known; then */
+    char *user;           /* whose keys count where it is a URI */
     char *key;            /* ... a part of its notes' names */
     void (*then)(void *data);
     void *data;
@@ -57,6 +58,7 @@ static void left_free(struct ei_left *l) {
     free(l->staging);
     free(l->note);
     free(l->key);
+    free(l->user);
     free(l);
 }
 
@@ -75,6 +77,7 @@ void ei_left_know(struct ei_query_host *h, uint64_t job, const struct ei_write *
     if (l == NULL)
         return;
     l->staging = ei_strdup(w->staging);
+    l->user = ei_strdup(w->user);
     if (w->note != NULL)
         l->note = ei_strdup(w->note);
     else
@@ -136,7 +139,8 @@ static void bury_work(uv_work_t *work) {
         (void)closedir(dir);
     if (l->staging != NULL && l->note == NULL) { /* its notes may be on another machine */
         char none[] = "";
-        ei_write_abandon(&(struct ei_write){.staging = l->staging, .note = none});
+        ei_write_abandon(&(struct ei_write){
+            .staging = l->staging, .note = none, .agent = l->host->agent, .user = l->user});
     }
     free(notes);
 }

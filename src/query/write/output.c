@@ -154,7 +154,9 @@ static int check(struct ei_binder *b, const struct ei_write *w, const struct ei_
                  const struct ei_projection *p, struct ei_error *e) {
     struct ei_buf sql = {0};
     struct ei_plan_schema numbered = {0};
-    char *path = ei_asprintf("%s/check", w->staging);
+    char *path = ei_asprintf(
+        "%s/check-%s", ei_is_far(w->staging) ? ei_binder_input(b)->host->data_dir : w->staging,
+        w->token);
     for (size_t i = 0; i < query->count; i++) {
         char *name = ei_asprintf("c%zu", i);
         ei_schema_add(&numbered, name, query->columns[i].type);

@@ -11,13 +11,9 @@
 #include "os/os.h"
 
 #include <ctype.h>
-#include <dirent.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define MANIFEST_MAX_BYTES (64u << 20)
 #define MANIFEST_KEPT_MS (10 * 60 * 1000)
@@ -49,11 +45,18 @@ static int read_columns(struct ei_manifest *m) {
     return json_object_is_type(m->files, json_type_array) ? 0 : -1;
 }
 
-int ei_manifest_read(const char *path, struct ei_manifest *out, struct ei_error *e) {
-    struct ei_buf text = {0};
+/* A list never changes, so one of the store is fetched once. */
+int ei_manifest_read(const struct ei_query_host *h, const char *path, struct ei_manifest *out,
+                     struct ei_error *e) {
+    char *known = ei_is_far(path) ? ei_recall_text(h->memo, "list", path) : NULL;
+    struct ei_buf text = {known};
     *out = (struct ei_manifest){0};
-    if (ei_read_file(path, MANIFEST_MAX_BYTES, &text, e) != 0)
+    if (known == NULL && ei_kept_read(h->agent, path, MANIFEST_MAX_BYTES, &text, e) != 0) {
+        ei_buf_release(&text);
         return -1;
+    }
+    if (known == NULL && ei_is_far(path))
+        ei_remember_text(h->memo, "list", path, text.data);
     out->json = json_tokener_parse(text.data == NULL ? "" : text.data);
     ei_buf_release(&text);
     const char *slash = strrchr(path, '/');
@@ -161,9 +164,9 @@ static bool same_table(const char *directory, const char *other) {
 static int start_from_base(struct ei_table_write *t, struct json_object *files,
                            struct ei_error *e) {
     struct ei_manifest base;
-    if (access(t->base, F_OK) != 0) /* it was planned long ago */
+    if (!ei_kept_exists(t->host->agent, t->base)) /* it was planned long ago */
         return ei_fail(e, EI_STALE, "table %s has another list of files than %s", t->name, t->base);
-    if (ei_manifest_read(t->base, &base, e) != 0)
+    if (ei_manifest_read(t->host, t->base, &base, e) != 0)
         return -1;
     EI_ASSERT(base.directory != NULL);
     int rc = same_table(base.directory, t->directory) && same_columns(&base.columns, &t->columns)
@@ -189,7 +192,7 @@ int ei_table_write_manifest(struct ei_table_write *t, const char *directory, str
         char *name = ei_asprintf("manifest-%s-%u", t->token, t->round);
         char *path = ei_path_join(directory, name);
         const char *text = json_object_to_json_string_ext(json, JSON_C_TO_STRING_PLAIN);
-        rc = ei_write_file_atomic(path, 0666, text, strlen(text), e);
+        rc = ei_kept_write(t->host->agent, path, text, e);
         free(t->manifest);
         t->manifest = ei_path_join(t->directory, name);
         free(path);
@@ -201,34 +204,23 @@ int ei_table_write_manifest(struct ei_table_write *t, const char *directory, str
 
 /* Whoever has read the catalogue reads its list soon after: old ones go some time later. */
 void ei_table_write_clean(const struct ei_table_write *t) {
-    DIR *dir = opendir(t->directory);
-    const struct dirent *entry;
-    const char *current = strrchr(t->manifest, '/') + 1;
-    while (dir != NULL && (entry = readdir(dir)) != NULL) {
-        struct stat st;
-        if (strncmp(entry->d_name, "manifest-", 9) == 0 && strcmp(entry->d_name, current) != 0 &&
-            fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-            (int64_t)st.st_mtime * 1000 + MANIFEST_KEPT_MS < ei_unix_ms())
-            (void)unlinkat(dirfd(dir), entry->d_name, 0);
-    }
-    if (dir != NULL)
-        (void)closedir(dir);
+    ei_kept_remove_old(t->host->agent, t->directory, "manifest-", ei_unix_ms() - MANIFEST_KEPT_MS,
+                       strrchr(t->manifest, '/') + 1);
 }
 
 /* The files of a change that was refused. */
 void ei_table_write_undo(struct ei_table_write *t) {
-    struct ei_error ignored;
     if (t->base == NULL) {
-        (void)ei_remove_tree(t->directory, &ignored);
+        ei_kept_remove(t->host->agent, t->directory);
         return;
     }
     for (size_t i = 0; i < t->files.count; i++) {
         char *path = ei_path_join(t->directory, t->files.items[i].path);
-        (void)unlink(path);
+        ei_kept_remove(t->host->agent, path);
         free(path);
     }
     if (t->manifest != NULL)
-        (void)unlink(t->manifest);
+        ei_kept_remove(t->host->agent, t->manifest);
 }
 
 /* TABLES/NAME-TOKEN; the token keeps a table from the files of its predecessors. */
@@ -238,7 +230,8 @@ char *ei_table_new_directory(const struct ei_query_host *h, const char *name) {
         ei_buf_putc(&safe, isalnum((unsigned char)*p) || *p == '_' ? *p : '_');
     char *leaf = ei_asprintf("%s-%08llx", safe.data == NULL ? "" : safe.data,
                              (unsigned long long)(ei_random_u64() & 0xffffffffu));
-    char *path = ei_path_join(h->tables_dir, leaf);
+    char *path = ei_path_join(
+        !h->tables_shared && ei_agent_has_store(h->agent) ? EI_STORE_TABLES : h->tables_dir, leaf);
     free(leaf);
     ei_buf_release(&safe);
     return path;

@@ -38,6 +38,7 @@ void ei_write_destroy(struct ei_write *w) {
     free(w->staging);
     free(w->note);
     free(w->claim);
+    free(w->user);
     free(w);
 }
 
@@ -91,20 +92,25 @@ static bool is_data_file(const char *name) {
     return false;
 }
 
-static bool is_data(const char *name, mode_t mode) {
+bool ei_write_is_data(const char *name, mode_t mode) {
     return S_ISDIR(mode) ? strchr(name, '=') != NULL : S_ISREG(mode) && is_data_file(name);
+}
+
+int ei_write_not_data(const char *directory, const char *name, struct ei_error *e) {
+    return ei_fail(
+        e, EI_EXISTS,
+        "%s is not overwritten: it holds %s, which is no data file; remove the directory "
+        "yourself if you mean it",
+        directory, name);
 }
 
 /* OVERWRITE replaces a whole directory: only one that holds nothing but data files, so that a
  * wrong path does not cost anything else. */
 static int check_only_data(const char *path, struct ei_error *e) {
-    char *other = ei_directory_other(path, is_data);
+    char *other = ei_directory_other(path, ei_write_is_data);
     int rc = other == NULL ? 0
              : errno != 0  ? ei_fail_errno(e, EI_IO, errno, "cannot look at %s", other)
-                           : ei_fail(e, EI_EXISTS,
-                                     "%s is not overwritten: it holds %s, which is no data file; "
-                                      "remove the directory yourself if you mean it",
-                                     path, strrchr(other, '/') + 1);
+                           : ei_write_not_data(path, strrchr(other, '/') + 1, e);
     free(other);
     return rc;
 }
@@ -127,6 +133,16 @@ static int check_place(const struct ei_write *w, const struct ei_query_host *h,
                              : 0;
 }
 
+int ei_write_refuse(const struct ei_write *w, bool directory, bool empty, struct ei_error *e) {
+    if (directory != (w->form != EI_WRITE_FILE))
+        return ei_fail(e, EI_EXISTS, "%s is there already and is %s", w->target,
+                       directory ? "a directory" : "no directory");
+    return empty || w->overwrite
+               ? 0
+               : ei_fail(e, EI_EXISTS, "%s is there already: add OVERWRITE to replace it%s",
+                         w->target, directory ? ", or APPEND to add files" : "");
+}
+
 static int check_target(const struct ei_write *w, struct ei_error *e) {
     struct stat st;
     if (stat(w->target, &st) != 0)
@@ -134,14 +150,11 @@ static int check_target(const struct ei_write *w, struct ei_error *e) {
                    ? 0
                    : ei_fail_errno(e, EI_INVALID, errno, "cannot write to %s", w->target);
     bool directory = S_ISDIR(st.st_mode);
-    if (directory != (w->form != EI_WRITE_FILE))
-        return ei_fail(e, EI_EXISTS, "%s is there already and is %s", w->target,
-                       directory ? "a directory" : "no directory");
-    if (w->form == EI_WRITE_APPEND || (directory && ei_directory_is_empty(w->target)))
+    bool empty = directory && (w->form == EI_WRITE_APPEND || ei_directory_is_empty(w->target));
+    if (ei_write_refuse(w, directory, empty, e) != 0)
+        return -1;
+    if (empty)
         return 0;
-    if (!w->overwrite)
-        return ei_fail(e, EI_EXISTS, "%s is there already: add OVERWRITE to replace it%s",
-                       w->target, directory ? ", or APPEND to add files" : "");
     if (!directory && !S_ISREG(st.st_mode))
         return ei_fail(e, EI_EXISTS, "%s is not a plain file", w->target);
     return directory ? check_only_data(w->target, e) : 0;
@@ -184,6 +197,14 @@ static int make_staging(const struct ei_write *w, struct ei_error *e) {
 int ei_write_begin(struct ei_write *w, const struct ei_prepare_input *in, struct ei_error *e) {
     const struct ei_query_host *h = in->host;
     struct ei_rights r;
+    w->token = ei_asprintf("%016" PRIx64, ei_random_u64());
+    if (ei_is_far(w->target)) {
+        struct ei_agent_user who = w->own ? EI_AGENT_ITSELF : ei_rights_in_store(in);
+        w->agent = h->agent;
+        w->user = ei_strdup(who.name);
+        w->super = who.super;
+        return ei_far_write_begin(w, in->submitted, e);
+    }
     if (ei_rights_find(h, w->own ? NULL : in->user, &r, e) != 0)
         return -1;
     ei_rights_take(&r);
@@ -197,7 +218,6 @@ int ei_write_begin(struct ei_write *w, const struct ei_prepare_input *in, struct
     if (rc != 0)
         return -1;
     char *parent = w->form == EI_WRITE_APPEND ? ei_strdup(w->target) : parent_of(w->target);
-    w->token = ei_asprintf("%016" PRIx64, ei_random_u64());
     w->staging = ei_asprintf("%s/" HIDDEN "%s", parent, w->token);
     w->note = ei_asprintf("%s/" NOTES "/%s", h->data_dir, w->token);
     free(parent);
@@ -217,6 +237,11 @@ int ei_write_begin(struct ei_write *w, const struct ei_prepare_input *in, struct
 void ei_write_abandon(struct ei_write *w) {
     if (w->settled || w->staging == NULL)
         return;
+    if (ei_is_far(w->staging)) {
+        ei_far_write_abandon(w);
+        w->settled = true;
+        return;
+    }
     struct ei_error e = {0};
     int rc = -1;
     for (int i = 0; i < REMOVE_TRIES && rc != 0; i++) {
@@ -289,7 +314,7 @@ static char *folder_of(const char *path) {
 
 /* part-00003.parquet; with the statement's token where there may be others; with a number where a
  * task wrote several. */
-static char *final_name(const struct ei_write *w, const struct ei_written *f, size_t number) {
+char *ei_write_name(const struct ei_write *w, const struct ei_written *f, size_t number) {
     char *folder = folder_of(f->path);
     bool others = w->form == EI_WRITE_APPEND;
     struct ei_buf name = {0};
@@ -317,6 +342,16 @@ static void drop_empty(const struct ei_write *w, struct ei_written_list *l) {
             free(l->items[i].path);
     }
     l->count = kept;
+}
+
+void ei_write_choose(struct ei_write *w, struct ei_written_list *l) {
+    for (size_t i = 0; i < l->count; i++) {
+        w->rows += l->items[i].rows;
+        w->bytes += l->items[i].bytes;
+    }
+    if (w->form != EI_WRITE_FILE)
+        drop_empty(w, l);
+    w->files = l->count;
 }
 
 /* errno is that of a move. The files were there when the claim's list was written. */
@@ -382,7 +417,7 @@ static int move_files(struct ei_write *w, const char *directory, struct ei_writt
     int rc = 0;
     for (; moved < l->count && rc == 0; moved++) {
         struct ei_written *f = &l->items[moved];
-        char *name = final_name(w, f, moved);
+        char *name = ei_write_name(w, f, moved);
         char *from = source_of(w, directory, f->path, &taken), *to = ei_path_join(directory, name);
         rc = w->tree && taken == NULL ? make_folders(w, directory, name, e) : 0;
         if (rc == 0 && ei_rename_new(from, to) != 0 &&
@@ -424,7 +459,7 @@ static int place_directory(struct ei_write *w, const char *from, struct ei_error
 static int find_directory(const struct ei_write *w, struct ei_written_list *l, ei_write_extra extra,
                           void *data, struct ei_error *e) {
     for (size_t i = 0; i < l->count; i++) {
-        char *name = final_name(w, &l->items[i], i);
+        char *name = ei_write_name(w, &l->items[i], i);
         free(l->items[i].path);
         l->items[i].path = name;
     }
@@ -471,15 +506,11 @@ static int commit_file(struct ei_write *w, const struct ei_written_list *l, stru
 
 int ei_write_commit(struct ei_write *w, struct ei_written_list *l, ei_write_extra extra, void *data,
                     struct ei_error *e) {
+    if (ei_is_far(w->target))
+        return ei_far_write_commit(w, l, extra, data, e);
     if (w->claim != NULL && ei_claim_take(w, l, e) != 0)
         return -1;
-    for (size_t i = 0; i < l->count; i++) {
-        w->rows += l->items[i].rows;
-        w->bytes += l->items[i].bytes;
-    }
-    if (w->form != EI_WRITE_FILE)
-        drop_empty(w, l);
-    w->files = l->count;
+    ei_write_choose(w, l);
     int rc = w->form == EI_WRITE_FILE        ? commit_file(w, l, e)
              : w->form == EI_WRITE_DIRECTORY ? commit_directory(w, l, extra, data, e)
                                              : move_files(w, w->target, l, e);

@@ -1,0 +1,21 @@
+/* Where the columns of a Parquet file lie, by its footer (Thrift's compact encoding). */
+#ifndef EIDER_TEXT_PARQUET_CHUNKS_H
+#define EIDER_TEXT_PARQUET_CHUNKS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct ei_parquet_chunk { /* of one column in one row group */
+    uint64_t begin, end, first_row, end_row;
+    const char *name; /* in the footer, without a NUL; of the outermost column */
+    size_t name_len;
+};
+struct ei_parquet_chunks {
+    struct ei_parquet_chunk *items; /* owned; in the order of the file, and none overlaps another */
+    size_t count, capacity;
+};
+/* False, and there are none: it is not understood. */
+bool ei_parquet_chunks(const void *footer, size_t len, struct ei_parquet_chunks *out);
+
+#endif

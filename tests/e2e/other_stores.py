@@ -1,0 +1,165 @@
+"""S3 and WebHDFS in memory, on one port of 127.0.0.1. It checks signatures, pages its lists and counts bytes."""
+import hashlib
+import hmac
+import http.server
+import json
+import re
+import threading
+import urllib.parse
+from xml.sax.saxutils import escape
+
+KEY, SECRET, REGION, BUCKET, PAGE = "AKEXAMPLE", "a/secret+key", "eu-north-1", "bucket", 3
+WEB = "/webhdfs/v1"
+
+
+def tag(data):
+    return f'"{len(data)}-{id(data)}"'
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def log_message(self, *_):
+        pass
+
+    def answer(self, status, body=b"", **headers):
+        body = json.dumps(body).encode() if isinstance(body, dict) else body.encode() if isinstance(body, str) else body
+        self.send_response(status)
+        for name, value in dict(headers, Content_Length=len(body)).items():
+            self.send_header(name.replace("_", "-"), str(value))
+        self.end_headers()
+        if self.command != "HEAD":
+            self.server.sent += len(body)
+            self.wfile.write(body)
+
+    def read_body(self):
+        if "Transfer-Encoding" not in self.headers:
+            return self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        pieces = [b"x"]
+        while pieces[-1]:
+            pieces.append(self.rfile.read(int(self.rfile.readline(), 16) + 2)[:-2])
+        return b"".join(pieces[1:])
+
+    def do_GET(self):
+        url = urllib.parse.urlsplit(self.path)
+        path, body = urllib.parse.unquote(url.path), self.read_body()
+        query = dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
+        with self.server.lock:
+            self.server.before(self)
+            if self.server.failures > 0:
+                self.server.failures -= 1
+                self.answer(503)
+            elif path.startswith(WEB):
+                self.answer(*self.webhdfs(path[len(WEB):], query, body))
+            elif refusal := self.check_signature(path, query, body):
+                self.answer(403, f"<Error><Code>{refusal}</Code></Error>", x_amz_bucket_region=REGION)
+            else:
+                status, text, *more = self.s3(path, query, body)
+                self.answer(status, text, **(more[0] if more else {}))
+
+    do_HEAD = do_PUT = do_POST = do_DELETE = do_GET
+
+    def check_signature(self, path, query, body):
+        given = re.match(r".*Credential=(\w+)/([^,]+),SignedHeaders=([^,]+),Signature=(\w+)",
+                         self.headers.get("Authorization", ""))
+        if not given or given[1] != KEY:
+            return "AccessDenied"
+        pairs = sorted(f"{name}={urllib.parse.quote(value, safe='')}" for name, value in query.items())
+        request = "\n".join([self.command, urllib.parse.quote(path), "&".join(pairs),
+                             *(f"{name}:{self.headers[name]}" for name in sorted(given[3].split(";"))), "", given[3],
+                             hashlib.sha256(body).hexdigest()])
+        now, key = self.headers["x-amz-date"], f"AWS4{SECRET}".encode()
+        scope = [now[:8], REGION, "s3", "aws4_request"]
+        text = "\n".join(["AWS4-HMAC-SHA256", now, "/".join(scope), hashlib.sha256(request.encode()).hexdigest()])
+        for step in [*scope, text]:
+            key = hmac.digest(key, step.encode(), "sha256")
+        return None if key.hex() == given[4] else "SignatureDoesNotMatch"
+
+    def s3_list(self, query):
+        prefix, found = query["prefix"], {}
+        for key, data in sorted(self.server.objects.items()):
+            folder, slash, _ = key[len(prefix):].partition("/")
+            if key.startswith(prefix) and slash and "delimiter" in query:
+                found[prefix + folder + "/"] = f"<CommonPrefixes><Prefix>{escape(prefix + folder)}/</Prefix></CommonPrefixes>"
+            elif key.startswith(prefix):
+                found[key] = (f"<Contents><Key>{escape(key)}</Key><Size>{len(data)}</Size><ETag>{tag(data)}</ETag>"
+                              "<LastModified>2026-03-01T10:00:00.000Z</LastModified></Contents>")
+        keys = [key for key in found if key > query.get("continuation-token", "")]
+        more = f"<NextContinuationToken>{escape(keys[PAGE - 1])}</NextContinuationToken>" if len(keys) > PAGE else ""
+        return 200, f"<R><Prefix>{escape(prefix)}</Prefix>{''.join(found[key] for key in keys[:PAGE])}{more}</R>"
+
+    def s3(self, path, query, body):
+        _, bucket, key = path.split("/", 2)
+        objects, parts = self.server.objects, self.server.parts
+        if bucket != BUCKET:
+            return 404, "<Error><Code>NoSuchBucket</Code></Error>"
+        if "list-type" in query:
+            return self.s3_list(query)
+        if "uploads" in query:
+            return 200, "<R><UploadId>a=+b</UploadId></R>"
+        if "partNumber" in query:
+            parts[key, query["partNumber"]] = body
+            return 200, "", {"ETag": tag(body)}
+        if self.command == "DELETE":
+            objects.pop(key, None)
+            return 204, ""
+        if self.command == "POST":
+            body = b"".join(parts.pop((key, n)) for n in re.findall(r"<PartNumber>(\d+)", body.decode()))
+        if source := self.headers.get("x-amz-copy-source"):
+            body = objects[urllib.parse.unquote(source).split("/", 2)[2]]
+        if self.command in ("PUT", "POST"):
+            objects[key] = body
+            return 200, "<R/>"
+        if key not in objects:
+            return 404, "<Error><Code>NoSuchKey</Code></Error>"
+        if self.command == "HEAD":
+            return 200, objects[key], {"ETag": tag(objects[key])}
+        first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
+        return (206, objects[key][first:last + 1]) if self.headers["If-Match"] == tag(objects[key]) else (412, "")
+
+    def webhdfs(self, path, query, body):
+        files, op = self.server.files, query["op"]  # a directory is None
+        below = [name for name in files if name == path or name.startswith(path.rstrip("/") + "/")]
+        self.server.users.add(query["user.name"])
+
+        def status(name):
+            return {"pathSuffix": name.rsplit("/", 1)[1], "type": "DIRECTORY" if files[name] is None else "FILE",
+                    "length": len(files[name] or ""), "fileId": id(files[name]), "permission": "640", "owner": "ada"}
+        if op in ("OPEN", "CREATE") and "there" not in query:
+            self.send_response(307)
+            self.send_header("Location", f"http://{self.headers['Host']}{self.path}&there=1")
+            self.send_response = lambda _: delattr(self, "send_response")
+            return (307,)
+        if op in ("CREATE", "MKDIRS"):
+            files.update({path[:at]: None for at in range(1, len(path)) if path[at] == "/"})
+            files[path] = body if op == "CREATE" else None
+        elif op in ("DELETE", "RENAME"):
+            gone = {name: files.pop(name) for name in below}
+            files.update({query["destination"] + name[len(path):]: gone[name] for name in gone if op == "RENAME"})
+        elif path not in files:
+            return 404, {"RemoteException": {"exception": "FileNotFoundException"}}
+        elif op == "OPEN":
+            return 200, files[path][int(query["offset"]):][:int(query["length"])]
+        elif op == "GETFILESTATUS":
+            return 200, {"FileStatus": status(path)}
+        else:
+            inside = [name for name in below if name != path and "/" not in name[len(path) + 1:]]
+            return 200, {"FileStatuses": {"FileStatus": [status(name) for name in inside]}}
+        return 200, {"boolean": True}
+
+
+class OtherStores(http.server.ThreadingHTTPServer):
+    request_queue_size = 64
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.objects, self.parts, self.files, self.users = {}, {}, {"/": None}, set()
+        self.sent, self.failures, self.lock, self.before = 0, 0, threading.Lock(), lambda _: None
+        self.webhdfs = f"webhdfs://127.0.0.1:{self.server_port}"
+        self.environment = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{self.server_port}", "AWS_ACCESS_KEY_ID": KEY,
+                            "AWS_SECRET_ACCESS_KEY": SECRET}
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def handle_error(self, *_):
+        """A client that has gone."""
