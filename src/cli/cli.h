@@ -155,6 +155,7 @@ int ei_cmd_job_export(struct ei_cli *c);
 int ei_cmd_job_stacks(struct ei_cli *c);
 int ei_cmd_job_profile(struct ei_cli *c);
 int ei_cmd_store_create(struct ei_cli *c);
+int ei_cmd_store_move(struct ei_cli *c);
 int ei_cmd_store_report(struct ei_cli *c);
 int ei_cmd_store_check(struct ei_cli *c);
 int ei_cmd_store_balance(struct ei_cli *c);

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "os/os.h"
+#include "cli/replicated.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -248,6 +249,14 @@ static int start(const struct ei_cli *c, const char *host) {
     return code;
 }
 
+/* Machines of a new cluster need no directory in common. */
+static int make_store(const char *data_dir, struct ei_error *e) {
+    struct ei_cluster_address a = {0};
+    int rc = ei_cluster_find(data_dir, &a, e) != 0 ? -1 : ei_store_create(&a, e);
+    ei_cluster_address_release(&a);
+    return rc;
+}
+
 int ei_cmd_cluster_init(struct ei_cli *c) {
     long cores;
     char found[INET_ADDRSTRLEN];
@@ -265,8 +274,12 @@ int ei_cmd_cluster_init(struct ei_cli *c) {
         return ei_cli_usage("--memory must be a size of at least 64MB such as 4GB, not '%s'", size);
     struct ei_error e = {0};
     char *data_dir = ei_cli_data_dir(c);
+    char *log = ei_path_join(data_dir, "master");
+    bool stores = access(log, F_OK) != 0 && getenv("EIDER_STORE") == NULL;
+    free(log);
     int code = start(c, host);
-    if (code == 0 && ((service && ei_service_of_cluster(data_dir, &e) != 0) ||
+    if (code == 0 && ((stores && make_store(data_dir, &e) != 0) ||
+                      (service && ei_service_of_cluster(data_dir, &e) != 0) ||
                       (!c->quiet && print_commands(data_dir, host, &e) != 0)))
         code = ei_cli_fail(&e);
     if (code == 0 && service && !c->quiet)

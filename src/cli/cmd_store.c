@@ -1,12 +1,14 @@
-/* eider store create, report, check, balance. */
+/* eider store create, move, report, check, balance. */
 #include "base/mem.h"
 #include "cli/order.h"
 #include "cli/store.h"
+#include "http/http.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
 #define LOOK_US 200000
+#define MOVE_TRIES 10
 #define QUIET_LOOKS 5 /* with nothing under way: what is still owed cannot be made */
 
 int ei_store_report(const struct ei_cluster_address *a, struct json_object **out,
@@ -157,23 +159,96 @@ static int take_over(const struct ei_cluster_address *a, bool quiet, struct ei_e
     return rc;
 }
 
-int ei_cmd_store_create(struct ei_cli *c) {
-    struct ei_cluster_address a = {0};
+int ei_store_create(const struct ei_cluster_address *a, struct ei_error *e) {
     struct json_object *o = NULL;
     struct ei_account self;
-    struct ei_error e;
     ei_account_self(&self);
     char *path = ei_asprintf("/v1/store?owner=%s", self.name);
-    int rc = ei_cli_cluster(c, &a, &e) != 0 ||
-                     ei_cluster_send(&a, false, "POST", path, "{}", &o, &e) != 0
-                 ? -1
-                 : ei_store_report(&a, &o, &e);
+    int rc =
+        ei_cluster_send(a, false, "POST", path, "{}", &o, e) != 0 ? -1 : ei_store_report(a, &o, e);
+    json_object_put(o);
+    free(path);
+    return rc;
+}
+
+int ei_cmd_store_create(struct ei_cli *c) {
+    struct ei_cluster_address a = {0};
+    struct ei_error e;
+    int rc = ei_cli_cluster(c, &a, &e) != 0 ? -1 : ei_store_create(&a, &e);
     if (rc == 0 && !c->quiet)
-        (void)puts("The replicated store is made. Try: eider hadoop fs -put FILE /");
+        (void)puts("The replicated store is made, and takes new tables; `eider store move` brings "
+                   "the old ones.");
     if (rc == 0)
         rc = take_over(&a, c->quiet, &e);
+    ei_cluster_address_release(&a);
+    return rc == 0 ? 0 : ei_cli_fail(&e);
+}
+
+static int run_sql(const struct ei_cluster_address *a, const char *sql, struct ei_error *e) {
+    struct json_object *body = ei_change_text(json_object_new_object(), "sql", sql), *answer = NULL;
+    int rc =
+        ei_cluster_send(a, true, "POST", "/v1/sql", json_object_to_json_string(body), &answer, e);
+    const char *text = rc == 0 && json_object_object_get(answer, "error") != NULL
+                           ? json_object_to_json_string(answer)
+                           : NULL;
+    if (text != NULL)
+        rc = ei_http_answer_error(text, strlen(text), 500, e);
+    json_object_put(answer);
+    json_object_put(body);
+    return rc;
+}
+
+/* Readers have the old table until the new one is whole. An INSERT in between makes it begin again.
+ */
+static int move_table(const struct ei_cluster_address *a, struct json_object *table,
+                      struct ei_error *e) {
+    struct ei_buf name = {0};
+    ei_buf_sql_ident(&name, ei_cli_text(table, "name"));
+    char *copy = ei_asprintf("CREATE OR REPLACE TABLE %s AS FROM %s", name.data, name.data),
+         *cache = ei_asprintf("CACHE TABLE %s", name.data);
+    int rc;
+    for (int i = 1; (rc = run_sql(a, copy, e)) != 0 && e->code == EI_STALE && i < MOVE_TRIES;)
+        i++;
+    if (rc == 0 && strstr(ei_cli_text(table, "stats"), "\"cached\":true") != NULL)
+        rc = run_sql(a, cache, e);
+    ei_buf_release(&name);
+    free(copy);
+    free(cache);
+    return rc == 0 ? 0 : ei_wrap(e, "%s stays where it is", ei_cli_text(table, "name"));
+}
+
+/* Moves them if it is to; -1 and *e if one is left. */
+static int each_shared_table(const struct ei_cluster_address *a, bool moves, bool quiet,
+                             struct ei_error *e) {
+    struct json_object *o = NULL;
+    int rc = ei_cluster_follow(a, "/v1/tables", &o, e);
+    struct json_object *tables = json_object_object_get(o, "tables");
+    for (size_t i = 0; rc == 0 && i < json_object_array_length(tables); i++) {
+        struct json_object *table = json_object_array_get_idx(tables, i);
+        const char *name = ei_cli_text(table, "name");
+        if (strcmp(ei_cli_text(table, "kind"), "managed") != 0 ||
+            ei_is_far(ei_cli_text(table, "sql")))
+            continue;
+        rc = moves ? move_table(a, table, e)
+                   : ei_fail(e, EI_INVALID,
+                             "%s is still in a directory: start the gateway without --tables-dir "
+                             "and EIDER_STORE",
+                             name);
+        if (rc == 0 && !quiet)
+            (void)printf("moved %s\n", name);
+    }
+    json_object_put(o);
+    return rc;
+}
+
+int ei_cmd_store_move(struct ei_cli *c) {
+    struct ei_cluster_address a = {0};
+    struct json_object *o = NULL;
+    struct ei_error e;
+    bool moved = ei_cli_cluster(c, &a, &e) == 0 && ei_store_report(&a, &o, &e) == 0 &&
+                 each_shared_table(&a, true, c->quiet, &e) == 0 &&
+                 each_shared_table(&a, false, true, &e) == 0;
     json_object_put(o);
     ei_cluster_address_release(&a);
-    free(path);
-    return rc == 0 ? 0 : ei_cli_fail(&e);
+    return moved ? 0 : ei_cli_fail(&e);
 }

@@ -33,6 +33,7 @@ int ei_replicated_trash(struct ei_replicated *r, const char *path, struct ei_err
  * NULL. */
 int ei_store_settle(const struct ei_cluster_address *a, const char *order,
                     struct json_object **report, struct ei_error *e);
+int ei_store_create(const struct ei_cluster_address *a, struct ei_error *e);
 /* -1 and *e also if there is no store. */
 int ei_store_report(const struct ei_cluster_address *a, struct json_object **out,
                     struct ei_error *e);

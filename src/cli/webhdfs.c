@@ -246,6 +246,15 @@ static int set_owner(struct ei_web *w, const char *path, struct ei_error *e) {
     return rc;
 }
 
+static int defaults(struct ei_web *w, const char *path, struct ei_error *e) {
+    return ei_web_send(
+        w, 200, "",
+        "{\"FsServerDefaults\":{\"blockSize\":134217728,\"bytesPerChecksum\":512,\"checksumType\":"
+        "2,"
+        "\"fileBufferSize\":4096,\"replication\":3,\"trashInterval\":0,\"writePacketSize\":65536}}",
+        e);
+}
+
 static const struct {
     const char *method, *name;
     int (*run)(struct ei_web *w, const char *path, struct ei_error *e);
@@ -258,7 +267,7 @@ static const struct {
     {"PUT", "MKDIRS", make_directories},     {"PUT", "RENAME", rename_path},
     {"PUT", "SETREPLICATION", set_copies},   {"PUT", "SETPERMISSION", set_mode},
     {"PUT", "SETOWNER", set_owner},          {"PUT", "SETTIMES", set_times},
-    {"DELETE", "DELETE", remove_path},
+    {"DELETE", "DELETE", remove_path},       {"GET", "GETSERVERDEFAULTS", defaults},
 };
 
 int ei_webhdfs(struct ei_web *w, struct ei_error *e) {

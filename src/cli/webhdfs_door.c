@@ -156,10 +156,32 @@ static int admit(struct caller *c, struct ei_error *e) {
     return rc == 0 && c->web.store == NULL ? ei_fail(e, EI_IO, EI_NO_STORE) : rc;
 }
 
+/* HDFS's own RPC gets a fatal error of its kind: a length, and a RpcResponseHeaderProto. */
+static bool refuse_rpc(int fd) {
+    static const char CLASS[] = "java.io.IOException",
+                      TEXT[] = "Eider speaks WebHDFS here: set fs.hdfs.impl to "
+                               "org.apache.hadoop.hdfs.web.WebHdfsFileSystem";
+    char first[4], rest[512];
+    struct ei_buf b = {0};
+    if (recv(fd, first, sizeof first, MSG_PEEK | MSG_WAITALL) != sizeof first ||
+        memcmp(first, "hrpc", 4) != 0)
+        return false;
+    ei_buf_printf(&b, "\x08\xff\xff\xff\xff\x0f\x10\x02\x22%c%s\x2a%c%s", (int)strlen(CLASS), CLASS,
+                  (int)strlen(TEXT), TEXT);
+    const uint8_t head[] = {0, 0, 0, (uint8_t)(b.len + 1), (uint8_t)b.len};
+    EI_ASSERT(b.len < 128);
+    if (ei_write_all(fd, head, sizeof head, NULL) == 0 &&
+        ei_write_all(fd, b.data, b.len, NULL) == 0 && shutdown(fd, SHUT_WR) == 0)
+        while (read(fd, rest, sizeof rest) > 0)
+            continue;
+    ei_buf_release(&b);
+    return true;
+}
+
 static void *serve(void *data) {
     struct caller *c = data;
     struct ei_web *w = &c->web;
-    for (bool goes_on = true; goes_on;) {
+    for (bool goes_on = !refuse_rpc(w->fd); goes_on;) {
         struct ei_error e;
         int rc = 0;
         ei_http_parse_init(&w->request);

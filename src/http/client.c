@@ -198,10 +198,10 @@ static int connect_path(struct ei_http_client *c, struct ei_error *e) {
 static void expect_name(const struct ei_http_client *c) {
     struct ei_address to;
     (void)ei_address_parse(c->address, &to, NULL);
-    if (!to.numeric)
-        (void)SSL_set_tlsext_host_name(c->ssl, to.host);
-    EI_ASSERT((to.numeric ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(c->ssl), to.host)
-                          : SSL_set1_host(c->ssl, to.host)) == 1);
+    if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(c->ssl), to.host) == 1)
+        return;
+    (void)SSL_set_tlsext_host_name(c->ssl, to.host);
+    EI_ASSERT(X509_VERIFY_PARAM_set1_host(SSL_get0_param(c->ssl), to.host, 0) == 1);
 }
 
 static int connect_tls(struct ei_http_client *c, struct ei_error *e) {

@@ -28,3 +28,8 @@ fi
 [ -x /usr/bin/prometheus-alertmanager ] ||
     RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive $as_root apt-get install -y --no-install-recommends \
         prometheus-alertmanager >/dev/null 2>&1 || echo "clients: Debian's prometheus-alertmanager cannot be installed" >&2
+[ -d "$build/hadoop" ] ||
+    mvn -q -B -f "$here/hadoop/pom.xml" dependency:copy-dependencies -DoutputDirectory="$build/hadoop" >/dev/null 2>&1 ||
+    echo "clients: Hadoop cannot be had: it needs Maven" >&2
+[ -x "$build/minio/bin/minio" ] || micromamba create -y -q -p "$build/minio" -c conda-forge minio-server >/dev/null 2>&1 ||
+    echo "clients: MinIO cannot be had: it needs micromamba" >&2

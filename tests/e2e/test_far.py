@@ -48,7 +48,8 @@ def test_only_needed_ranges_are_fetched():
         OTHERS.objects[f"wide{n}.parquet"], OTHERS.sent = data, 0
         CLUSTER.check_against_oracle(query.format(f"'s3://bucket/wide{n}.parquet'"), oracle_query=query.format(f"'{path}'"))
         assert OTHERS.sent < share * len(data), (query, OTHERS.sent / len(data))
-    assert not [job for job in CLUSTER.rest("GET", "/v1/jobs?limit=8")[1]["jobs"] if job["retries"]]
+        job = CLUSTER.rest("GET", "/v1/jobs?limit=1")[1]["jobs"][0]["id"]
+        assert not any(stage["retries"] for stage in CLUSTER.rest("GET", f"/v1/jobs/{job}")[1]["stages"]), query
 
 
 def test_a_file_that_changes_and_a_server_that_stumbles():

@@ -99,7 +99,8 @@ ROUTES = {
         "GET /v1/jobs/:id": READ + "/nnny", "GET /v1/jobs/:id/why": READ + "/nnny",
         "GET /v1/jobs/:id/tasks": READ + "/nnny", "GET /v1/jobs/:id/stacks": "nnny",
         "GET /v1/store": READ, "POST /v1/store": ADMIN, "POST /v1/store/check": ADMIN, "POST /v1/store/balance": ADMIN,
-        "POST /v1/store/permit": SUBMIT, "GET /v1/files": READ, "POST /v1/files": SUBMIT, "GET /v1/store/files": ADMIN,
+        "POST /v1/store/permit": SUBMIT, "GET /v1/files": READ, "POST /v1/files": SUBMIT,
+        "GET /v1/store/signed/files": ADMIN, "POST /v1/store/signed/files": ADMIN, "POST /v1/store/signed/permit": ADMIN,
         "GET /v1/reasons": READ, "POST /v1/jobs/:id/retry": "nnny", "POST /v1/jobs/:id/cancel": "nnny",
         "GET /v1/tables": READ, "GET /v1/masters": READ, "POST /v1/masters/:name/remove": ADMIN,
         "POST /v1/masters/:name/promote": ADMIN, "POST /v1/masters/:name/transfer": ADMIN, "GET /v1/client": READ,
@@ -245,7 +246,7 @@ COMMANDS = {
     "alert create": (ADMIN, "node_lost"), "alert notify": (ADMIN, "exec:true"), "alert silence": (ADMIN, "x"),
     "alert remove": (ADMIN, "x"), "job export": (READ, ""), "job stacks": ("nnny", "{runs}"),
     "job profile": ("nnny", "{over}"), "store create": (ADMIN, ""), "store report": (READ, ""),
-    "store check": HERE, "store balance": HERE, "store webhdfs": HERE,  # test_store.py has a store
+    "store move": HERE, "store check": HERE, "store balance": HERE, "store webhdfs": HERE,  # test_store.py has a store
     "join": HERE, "leave": HERE, "config check": HERE, "config show": HERE, "config apply": HERE,
 }
 

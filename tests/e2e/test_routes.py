@@ -17,7 +17,7 @@ import rest_docs  # noqa: E402
 
 CLUSTER = None
 LEVELS = ("public", "read", "submit", "admin")
-SIGNED = ("/v1/join", "/v1/store/files")  # they want something else than a token
+SIGNED = ("/v1/join", "/v1/store/signed/files", "/v1/store/signed/permit")  # they want something else than a token
 TOKENS = {}  # level -> token, once they are in the cluster's list
 BAD_BODIES = (b"{", b"[]", b"null", b"\"x\"", b"17", b"\xff\xfe\x00", b"{\"a\":" * 2000, b"[" * 4000, b"{} {}x",
               b"{\"no such member\":1}", b"{\"name\":{}}", b"{\"name\":\"\\u0000\",\"sql\":[]}", b"{\"tasks\":-1}",

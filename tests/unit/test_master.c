@@ -481,7 +481,7 @@ static void check_access(const struct ei_http_route *routes, size_t count) {
         else
             (void)snprintf(path, sizeof path, "%s", r->pattern);
         bool joins = strcmp(r->pattern, "/v1/join") == 0 || /* both have tokens of their own */
-                     strcmp(r->pattern, "/v1/store/files") == 0;
+                     strncmp(r->pattern, "/v1/store/signed/", 17) == 0;
         bool here = strcmp(r->pattern, "/metrics") == 0; /* everybody on this machine may see it */
         bool gateway = strstr(r->pattern, "/log") != NULL && id != NULL; /* has it: none is here */
         bool open = here || (r->access == EI_ACCESS_PUBLIC && !joins);
