@@ -1,11 +1,17 @@
 """Part of bench/run.py: the replicated store beside plain files on the same disk."""
+import glob
 import os
+import signal
 import statistics
+import sys
 import tempfile
 import time
 from typing import Any, Callable, Dict
 
-from harness import Cluster, oracle_run, run
+from harness import Cluster, oracle_run, run, wait_until
+
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests", "clients"))
+from hdfs_servers import JARS, hdfs, shell  # noqa: E402
 
 SMALL_FILES = 10000
 
@@ -47,3 +53,40 @@ def store(report: Any, options: Any) -> None:
                 f.write(os.urandom(1000))
         report.add("store: small files put",
                    SMALL_FILES / seconds(lambda: eider("hadoop", "fs", "-put", f"{here}/small", "/")), "/s", 500, False)
+        if os.path.isdir(JARS):
+            os.mkdir(f"{here}/few")
+            for i in range(SMALL_FILES // 20):
+                os.rename(f"{here}/small/{i}", f"{here}/few/{i}")
+            with hdfs(3) as (theirs, _):
+                for what, words in (("put of 1 GB", ("-put", f"{here}/big.parquet", "{}/again")),
+                                    ("get of 1 GB", ("-get", "-f", "{}/again", f"{here}/2")),
+                                    ("put of 500 small files", ("-put", f"{here}/few", "{}/few"))):
+                    took = seconds(lambda: shell(*(word.format(theirs) for word in words)).check_returncode())
+                    report.add(f"store: {what}, HDFS to Eider",
+                               took / seconds(lambda: eider("hadoop", "fs", *(word.format("") for word in words))), "x")
+
+
+def store_repair(report: Any, options: Any) -> None:
+    """A frozen worker stands for a lost machine. Copies are ordered at once, without the usual minute."""
+    with Cluster(workers=4, cores=1) as cluster, tempfile.TemporaryDirectory() as here:
+        def health() -> Any:
+            return cluster.rest("GET", "/v1/store")[1]
+        run(["sh", "-c", "head -c 1G /dev/urandom | split -b 64M"], cwd=here, timeout=600)
+        assert cluster.cli("store", "create").returncode == cluster.cli("hadoop", "fs", "-put", here, "/", timeout=600).returncode == 0
+        worker = max(health()["workers"], key=lambda w: w["bytes"])
+        pid = next(p["pid"] for p in cluster.processes("worker") if p["name"] == worker["name"])
+        os.sync()
+        begin = time.monotonic()
+        run(["sh", "-c", 'for f; do cp --reflink=never $f $f.copy; sync $f.copy; done', "-",
+             *glob.glob(here + "/*")[:worker["blocks"]]], timeout=600)
+        plain, begin = time.monotonic() - begin, time.monotonic()
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            wait_until(lambda: health()["owed"] > 0, 20, "it is missed")
+            noticed = time.monotonic()
+            cluster.rest("POST", "/v1/store/balance", {})
+            wait_until(lambda: health()["owed"] == 0, 200, "its blocks are copied")
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        report.add("store: a silent worker is missed after", noticed - begin, "s", 5.1)
+        report.add("store: its blocks copied again, to cp and fsync", (time.monotonic() - noticed) / plain, "x")

@@ -101,15 +101,40 @@ static bool match_rest(struct matching *m) {
 struct writing {
     struct matching *m;
     struct json_object *window; /* of any function, to copy */
-    bool failed;
+    bool failed, in_mean;
 };
+
+static struct json_object *uncast(struct json_object *call, size_t i, const char *function) {
+    struct json_object *e = ei_tree_at(ei_tree_get(call, "children"), i);
+    e = ei_tree_is(ei_tree_get(e, "cast_type"), "id", "VARCHAR") ? ei_tree_get(e, "child") : NULL;
+    return ei_tree_is(e, "function_name", function) ? e : NULL;
+}
+
+static bool write_window(void *arg, struct json_object *node);
+
+/* Spark's exact mean of decimals is a sum by a count, and rows may repeat for it as for avg. */
+static bool write_mean(struct writing *w, struct json_object *node) {
+    struct json_object *sum = uncast(node, 0, "sum"), *count = uncast(node, 1, "count");
+    if (!ei_tree_is(node, "function_name", "eider_divide") || sum == NULL || count == NULL ||
+        !ei_tree_same(ei_tree_get(sum, "children"), ei_tree_get(count, "children"), NULL, NULL))
+        return false;
+    w->in_mean = true;
+    (void)write_window(w, sum);
+    (void)write_window(w, count);
+    w->in_mean = false;
+    for (size_t i = 2; i < ei_tree_len(ei_tree_get(node, "children")); i++)
+        ei_tree_walk(ei_tree_at(ei_tree_get(node, "children"), i), write_window, w);
+    return true;
+}
 
 /* min(y) becomes min(y) OVER (PARTITION BY keys); outside of such there are only constants. */
 static bool write_window(void *arg, struct json_object *node) {
     static const char *const KNOWN[] = {"min", "max", "avg"};
     struct writing *w = arg;
     const char *name = ei_tree_str(node, "function_name");
-    bool known = false;
+    bool known = w->in_mean;
+    if (write_mean(w, node))
+        return false;
     for (size_t i = 0; i < EI_ARRAY_LEN(KNOWN); i++)
         known = known || strcmp(name, KNOWN[i]) == 0;
     if (!ei_tree_is_function(node) || !known) {

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "spark/scan.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -307,8 +308,12 @@ static char *json_from(struct ei_spark_reader *r, const struct ei_scan *s, char 
 
 static int learn(struct ei_spark_reader *r, const struct ei_scan *s, char *from,
                  struct ei_spark_relation *out) {
+    /* As in Spark, a view keeps the columns that its files had. */
+    const char *lasting = s->format == EI_SCAN_PARQUET && r->view != UINT64_MAX
+                              ? ei_spark_text(r, EI_SPARK_LASTING "view %" PRIu64 " */ ", r->view)
+                              : "";
     const struct ei_spark_scan *known =
-        ei_spark_known(r, ei_spark_text(r, "SELECT * FROM %s", from), false);
+        ei_spark_known(r, ei_spark_text(r, "%sSELECT * FROM %s", lasting, from), false);
     if (known == NULL)
         return -1;
     struct ei_spark_scan mine = *known;
@@ -407,7 +412,8 @@ static int scan(struct ei_spark_reader *r, struct ei_pb read, struct ei_spark_re
     int rc = from == NULL ? -1 : learn(r, &s, from, out);
     if (rc == 0 && s.format == EI_SCAN_CSV && s.infer && s.schema == NULL)
         rc = ei_spark_csv_infer(r, &s, out);
-    out->of_files = rc == 0 && ei_spark_place(out, "filename") == out->count;
+    out->of_files =
+        rc == 0 && s.format != EI_SCAN_LINES && ei_spark_place(out, "filename") == out->count;
     ei_buf_release(&s.paths);
     ei_buf_release(&s.options);
     return rc;

@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from harness import temporary, wait_until
-from test_zookeeper import free_port
+from test_join_machine import free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JARS = os.path.join(HERE, "build", "hadoop")

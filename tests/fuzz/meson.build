@@ -7,6 +7,7 @@ fuzz_targets = {
   'access_log': [text_dep],
   'csv_cut': [text_dep],
   'json_walk': [text_dep],
+  'parquet_chunks': [text_dep],
   'block': [exchange_dep],
   'frame': [wire_dep],
   'kv': [kv_dep],
