@@ -72,8 +72,12 @@ def store_repair(report: Any, options: Any) -> None:
         def health() -> Any:
             return cluster.rest("GET", "/v1/store")[1]
         run(["sh", "-c", "head -c 1G /dev/urandom | split -b 64M"], cwd=here, timeout=600)
-        assert cluster.cli("store", "create").returncode == cluster.cli("hadoop", "fs", "-put", here, "/", timeout=600).returncode == 0
-        worker = max(health()["workers"], key=lambda w: w["bytes"])
+        assert (
+            cluster.cli("store", "create").returncode
+            == cluster.cli("hadoop", "fs", "-put", here, "/", timeout=600).returncode
+            == 0
+        )
+        worker = max(health()["workers"], key=lambda w: int(w["bytes"]))
         pid = next(p["pid"] for p in cluster.processes("worker") if p["name"] == worker["name"])
         os.sync()
         begin = time.monotonic()

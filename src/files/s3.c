@@ -232,7 +232,9 @@ static int look(const struct ei_foreign *at, struct json_object **out, struct ei
         free(tag);
         free(changed);
     } else if (keys > 0 || e->code == EI_NOT_FOUND || e->code == EI_DENIED) { /* a list says why */
-        struct ei_error first = keys > 0 ? (struct ei_error){0} : *e;
+        struct ei_error first = {0};
+        if (keys == 0)
+            first = *e;
         rc = each_key(at, "", true, 1, count, &keys, e);
         if (rc == 0 && keys == 0)
             rc = ei_fail(e, first.code, "%s", first.text);

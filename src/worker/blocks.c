@@ -169,7 +169,7 @@ static void run_chore(struct errand *x) {
 }
 
 static void say_moved(struct blocks *b, const struct chore *c) {
-    if (memchr(c->failed, true, c->count) != NULL) {
+    if (c->error.code != EI_OK) {
         b->unmoved = true;
         ei_log(EI_LOG_ERROR, "blocks stay on a disk that is leaving: %s", c->error.text);
     }

@@ -1,7 +1,6 @@
 /* What a task needs of files that lie elsewhere is on the shelf before it begins, and stays until
  * it ends. */
 #include "base/mem.h"
-#include "duck/text_blocks.h"
 #include "files/shelf.h"
 #include "text/mentions.h"
 #include "worker/errands.h"
@@ -53,8 +52,7 @@ static void want_split(struct shelving *s, const Eider__V1__Split *split,
         if (!ei_is_shelved(slice->path))
             continue;
         unread = parquet && s->count == before ? find_unread(s, in) : unread;
-        if (!parquet && ((in != NULL && in->kind == EIDER__V1__SOURCE_KIND__SOURCE_SQL) ||
-                         ei_text_is_compressed(slice->path)))
+        if (in != NULL && in->kind == EIDER__V1__SOURCE_KIND__SOURCE_SQL)
             want(s, (struct ei_shelf_want){slice->path});
         else
             want(s, (struct ei_shelf_want){slice->path, parquet ? EI_SHELF_ROWS : EI_SHELF_BYTES,

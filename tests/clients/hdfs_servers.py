@@ -12,12 +12,21 @@ JARS = os.path.join(HERE, "build", "hadoop")
 
 def java(main, *arguments, settings=None):
     options = [f"-D{name}={value}" for name, value in (settings or {}).items()]
-    return ["java", "--add-opens=java.base/java.lang=ALL-UNNAMED", "-cp", f"{HERE}/hadoop:{JARS}/*", "org.apache.hadoop." + main,
-            *options, *arguments]
+    return [
+        "java",
+        "--add-opens=java.base/java.lang=ALL-UNNAMED",
+        "-cp",
+        f"{HERE}/hadoop:{JARS}/*",
+        "org.apache.hadoop." + main,
+        *options,
+        *arguments,
+    ]
 
 
 def shell(*arguments, **more):
-    return subprocess.run(java("fs.FsShell", *arguments), capture_output=True, text=True, timeout=600, check=False, **more)
+    return subprocess.run(
+        java("fs.FsShell", *arguments), capture_output=True, text=True, timeout=600, check=False, **more
+    )
 
 
 @contextlib.contextmanager
@@ -35,8 +44,12 @@ def hdfs(datanodes=1):
             own = dict(common, **{"dfs.datanode.data.dir": f"{home}/{n}"})
             servers.append(subprocess.Popen(java("hdfs.server.datanode.DataNode", settings=own), **quiet))
         report = java("hdfs.tools.DFSAdmin", "-report", settings=common)
-        wait_until(lambda: f"Live datanodes ({datanodes})" in subprocess.run(report, capture_output=True, text=True, check=False).stdout,
-                   15, "HDFS is up")
+        wait_until(
+            lambda: f"Live datanodes ({datanodes})"
+            in subprocess.run(report, capture_output=True, text=True, check=False).stdout,
+            15,
+            "HDFS is up",
+        )
         yield "hdfs://" + rpc, "webhdfs://" + web
     finally:
         for server in servers:

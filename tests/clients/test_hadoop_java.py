@@ -17,7 +17,11 @@ def test_the_java_client():
     door, top = CLUSTER.start("store", "webhdfs", "--port", str(port)), f"webhdfs://localhost:{port}"
     try:
         wait_until(lambda: shell("-mkdir", top + "/j").returncode == 0, 5, "the door is open")
-        for words in (("-put", "-", top + "/j/a"), ("-appendToFile", "-", top + "/j/a"), ("-mv", top + "/j/a", top + "/j/b")):
+        for words in (
+            ("-put", "-", top + "/j/a"),
+            ("-appendToFile", "-", top + "/j/a"),
+            ("-mv", top + "/j/a", top + "/j/b"),
+        ):
             done = shell(*words, input="line\n")
             assert done.returncode == 0, done.stderr
         assert far.ok(CLUSTER, "hadoop", "fs", "-cat", "/j/b") == shell("-cat", top + "/j/*").stdout == "line\nline\n"

@@ -23,11 +23,20 @@ def test_minio():
     subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=s3", "-addext",
                     "subjectAltName=DNS:localhost", "-keyout", "private.key", "-out", "public.crt"],
                    cwd=home, check=True, capture_output=True)
-    own = {"MINIO_ROOT_USER": "tester", "MINIO_ROOT_PASSWORD": "a/secret+key", "MINIO_UPDATE": "off", "MINIO_BROWSER": "off"}
+    own = {
+        "MINIO_ROOT_USER": "tester",
+        "MINIO_ROOT_PASSWORD": "a/secret+key",
+        "MINIO_UPDATE": "off",
+        "MINIO_BROWSER": "off",
+    }
     server = subprocess.Popen([MINIO, "server", "--certs-dir", home, "--address", f"127.0.0.1:{port}", home + "/data"],
                               env=dict(os.environ, **own), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    os.environ.update(AWS_ACCESS_KEY_ID="tester", AWS_SECRET_ACCESS_KEY="a/secret+key", AWS_CA_BUNDLE=home + "/public.crt",
-                      AWS_ENDPOINT_URL=f"https://localhost:{port}")
+    os.environ.update(
+        AWS_ACCESS_KEY_ID="tester",
+        AWS_SECRET_ACCESS_KEY="a/secret+key",
+        AWS_CA_BUNDLE=home + "/public.crt",
+        AWS_ENDPOINT_URL=f"https://localhost:{port}",
+    )
     try:
         wait_until(lambda: answers(port), 20, "MinIO listens")
         with Cluster(workers=2) as c:

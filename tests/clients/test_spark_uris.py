@@ -18,7 +18,8 @@ for mode in ("append", "overwrite", "append", "ignore"):
     df.write.mode(mode).partitionBy("p").parquet(top + "/t")
 back = spark.read.parquet(top + "/t")
 df.write.option("header", True).csv(top + "/c")
-print(back.dtypes, back.where("p = 1").count(), spark.read.csv(top + "/c/", header=True, inferSchema=True).groupBy().sum("id").first()[0])
+texts = spark.read.csv(top + "/c/", header=True, inferSchema=True)
+print(back.dtypes, back.where("p = 1").count(), texts.groupBy().sum("id").first()[0])
 df.write.mode("overwrite").saveAsTable("kept")
 print(spark.table("kept").cache().count())
 """
@@ -30,7 +31,9 @@ def test_folders():
     with open(program, "w", encoding="utf-8") as f:
         f.write(PROGRAM)
     for top in ("hdfs://localhost:9000/spark", "s3a://bucket/spark"):
-        done = subprocess.run([PYTHON, program, f"sc://localhost:{PORT}", top], capture_output=True, text=True, timeout=120, check=False)
+        done = subprocess.run(
+            [PYTHON, program, f"sc://localhost:{PORT}", top], capture_output=True, text=True, timeout=120, check=False
+        )
         assert done.stdout == "[('id', 'bigint'), ('p', 'int')] 10 45\n10\n", (done.stdout, done.stderr[-1500:])
 
 

@@ -58,7 +58,9 @@ def statements(c, top):
     query = "SELECT p, count(*), sum(i), max(s) FROM {} GROUP BY p"
 
     def same(source, times=1):
-        c.check_against_oracle(query.format(source), oracle_query=query.format(f"read_parquet({[here + '/t.parquet'] * times})"))
+        c.check_against_oracle(
+            query.format(source), oracle_query=query.format(f"read_parquet({[here + '/t.parquet'] * times})")
+        )
     for name in ("one.parquet", "one.csv", "one.json", "one.csv.gz"):
         assert c.sql(f"COPY ({ROWS}) TO '{top}/{name}'").rows == [(30000,)]
         same(f"'{top}/{name}'")
@@ -95,14 +97,30 @@ def programs(c, top):
     assert names(c, top + "/counts") == ["/_SUCCESS", "/part-00000", "/part-00001"]
     counts = dict(line.split() for line in ok(c, "hadoop", "fs", "-cat", top + "/counts/part-*").splitlines())
     assert len(counts) == 977 and sum(map(int, counts.values())) == len(words) and counts["w0"] == "205"
-    ok(c, "hadoop", "jar", "hadoop-streaming.jar", "-input", top + "/counts", "-output", top + "/names", "-reducer", "NONE",
-       "-mapper", "sh -c 'cat >/dev/null; echo $map_input_file'")
+    ok(
+        c,
+        "hadoop",
+        "jar",
+        "hadoop-streaming.jar",
+        "-input",
+        top + "/counts",
+        "-output",
+        top + "/names",
+        "-reducer",
+        "NONE",
+        "-mapper",
+        "sh -c 'cat >/dev/null; echo $map_input_file'",
+    )
     assert ok(c, "hadoop", "fs", "-cat", top + "/names/part-00001").strip() == top + "/counts/part-00001"
-    assert "is there already" in refused(c, "mapreduce", "--input", top + "/in", "--output", top + "/counts", "--map", "cat")
+    assert "is there already" in refused(
+        c, "mapreduce", "--input", top + "/in", "--output", top + "/counts", "--map", "cat"
+    )
     write = ["--", "sh", "-c", 'mkdir $EIDER_OUTPUT_DIR/sub; echo 4$EIDER_TASK_INDEX >$EIDER_OUTPUT_DIR/sub/n']
     submit(c, "--array", "1-2", "--output-dir", top + "/made", *write)
     assert ok(c, "hadoop", "fs", "-cat", top + "/made/*/sub/n") == "41\n42\n"
     assert "is there already" in refused(c, "run", "--output-dir", top + "/made", "--", "true")
-    assert "no links" in refused(c, "run", "--output-dir", top + "/link", "--", "sh", "-c", "ln -s a $EIDER_OUTPUT_DIR/b")
+    assert "no links" in refused(
+        c, "run", "--output-dir", top + "/link", "--", "sh", "-c", "ln -s a $EIDER_OUTPUT_DIR/b"
+    )
     refused(c, "run", "--output-dir", top + "/failed", "--", "sh", "-c", "echo >$EIDER_OUTPUT_DIR/half; exit 3", code=3)
     assert not [name for name in names(c, top) if "failed" in name or "link" in name]

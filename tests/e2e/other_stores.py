@@ -81,7 +81,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         for key, data in sorted(self.server.objects.items()):
             folder, slash, _ = key[len(prefix):].partition("/")
             if key.startswith(prefix) and slash and "delimiter" in query:
-                found[prefix + folder + "/"] = f"<CommonPrefixes><Prefix>{escape(prefix + folder)}/</Prefix></CommonPrefixes>"
+                found[prefix + folder + "/"] = (
+                    f"<CommonPrefixes><Prefix>{escape(prefix + folder)}/</Prefix></CommonPrefixes>"
+                )
             elif key.startswith(prefix):
                 found[key] = (f"<Contents><Key>{escape(key)}</Key><Size>{len(data)}</Size><ETag>{tag(data)}</ETag>"
                               "<LastModified>2026-03-01T10:00:00.000Z</LastModified></Contents>")

@@ -29,7 +29,9 @@ def test_tables_move_while_they_are_used():
     assert hers("CREATE TABLE mine AS SELECT 1::HUGEINT AS n")[0] == 200
     ok(c, "store", "create")
     assert c.sql('INSERT INTO "old one" FROM "old one"').rows == [(30000,)] and not own("tables")
-    reader = threading.Thread(target=lambda: counts.extend(c.sql('SELECT count(*) FROM "old one"').rows for _ in range(20)))
+    reader = threading.Thread(
+        target=lambda: counts.extend(c.sql('SELECT count(*) FROM "old one"').rows for _ in range(20))
+    )
     reader.start()
     assert ok(c, "store", "move") == "moved mine\nmoved old one\n" and ok(c, "store", "move") == ""
     reader.join()
@@ -87,7 +89,10 @@ def test_inserts_count_once_while_processes_are_killed():
             writer.join()
     wait_until(lambda: c.cli("sql", "SELECT 1").returncode == 0, 30, "it answers")
     found = dict(c.sql("SELECT batch, count(*) FROM log GROUP BY batch").rows)
-    assert acknowledged <= set(found) and set(found.values()) == {5000}, (acknowledged - set(found), set(found.values()))
+    assert acknowledged <= set(found) and set(found.values()) == {5000}, (
+        acknowledged - set(found),
+        set(found.values()),
+    )
 
 
 def test_several_disks():
