@@ -30,6 +30,11 @@ FLIGHTS = os.path.join(ROOT, "third_party", "vega-datasets", "flights-3m.parquet
 SLOWER = 8 if SANITIZED else 1  # factor for time limits under a sanitizer
 PATIENCE = 3  # ... of what is only waited for: they end what hangs, and not what a busy machine slows down
 
+# No test reaches the S3 of whoever runs it: those that want one name a server of their own.
+for _name in [n for n in os.environ if n.startswith("AWS_")]:
+    del os.environ[_name]
+os.environ["AWS_ENDPOINT_URL"] = "http://127.0.0.1:1"
+
 
 class Skip(Exception):
     """Raised with the reason when a check cannot be made on this machine."""

@@ -77,16 +77,13 @@ def test_everything_works_from_there():
         assert works(first, "kv", "get", "/a") == "x\n"
         assert works(laptop, "lock", "one", "--", "echo", "mine") == "mine\n"
 
-        # Files are sent along through a directory that all machines share.
+        # Files are sent along through the store, which `cluster init` has made.
         home = os.path.dirname(first.directory)
         with open(os.path.join(home, "upper.sh"), "w", encoding="utf-8") as f:
             f.write("#!/bin/sh\ntr a-z A-Z\n")
         os.chmod(f.name, 0o755)
         mapreduce = [EIDER, "mapreduce", "--input", "upper.sh", "--map", "./upper.sh", "--output", "out"]
         environment = {"EIDER_DATA_DIR": laptop.directory}
-        done = run(mapreduce, cwd=home, env=environment)
-        assert done.returncode == 2 and "EIDER_STORE" in one_sentence(done.stderr), done.stderr
-        environment["EIDER_STORE"] = os.path.join(home, "store")
         done = run(mapreduce, cwd=home, env=environment)
         assert done.returncode == 0, done.stderr
         with open(os.path.join(home, "out", "part-00000"), encoding="utf-8") as f:
