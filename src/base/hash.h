@@ -20,6 +20,8 @@ uint64_t ei_hash_bytes(const void *data, size_t len);
 /* CRC-32C (Castagnoli), hardware where there is SSE4.2; the checksum of frames and blocks. Chain
  * calls by passing the last result; start with 0. */
 uint32_t ei_crc32c(uint32_t crc, const void *data, size_t len);
+/* The sum of two pieces behind each other, from their own sums. */
+uint32_t ei_crc32c_join(uint32_t first, uint32_t second, size_t second_len);
 
 /* Deterministic pseudo-random numbers (splitmix64) for simulations, generators and jitter. */
 struct ei_rng {

@@ -117,9 +117,10 @@ int ei_block_check(const char *path, const struct ei_file_block *b, struct ei_bu
         size_t n = EI_MIN(b->bytes - at, EI_CHUNK_BYTES);
         if ((rc = read_at(path, fd, chunk, n, at, e)) != 0)
             break;
-        crc = ei_crc32c(crc, chunk, n);
+        uint32_t sum = ei_crc32c(0, chunk, n);
+        crc = ei_crc32c_join(crc, sum, n);
         if (sums != NULL)
-            ei_put_int(sums, ei_crc32c(0, chunk, n), 4);
+            ei_put_int(sums, sum, 4);
     }
     if (rc == 0 && (crc != b->crc || lseek(fd, 0, SEEK_END) != b->bytes))
         rc = unreadable(path, 0, e);

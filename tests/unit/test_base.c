@@ -108,6 +108,19 @@ static void test_map_against_array(void **state) {
     ei_map_release(&m);
 }
 
+static void test_crc32c_of_pieces(void **state) {
+    static unsigned char bytes[200000];
+    for (size_t i = 0; i < sizeof bytes; i++)
+        bytes[i] = (unsigned char)ei_mix64(i);
+    uint32_t head = ei_crc32c(0, bytes, 3), bytewise = head;
+    for (size_t n = 0; 3 + n < sizeof bytes; bytewise = ei_crc32c(bytewise, bytes + 3 + n++, 1)) {
+        if (n % 997 != 0 && (n < 65530 || n > 65570))
+            continue;
+        assert_int_equal(ei_crc32c(head, bytes + 3, n), bytewise);
+        assert_int_equal(ei_crc32c_join(head, ei_crc32c(0, bytes + 3, n), n), bytewise);
+    }
+}
+
 static void test_crc32c_known_values(void **state) {
     (void)state;
     /* RFC 3720, B.4 */
@@ -218,6 +231,7 @@ int main(void) {
         cmocka_unit_test(test_json_string_places),
         cmocka_unit_test(test_map_against_array),
         cmocka_unit_test(test_crc32c_known_values),
+        cmocka_unit_test(test_crc32c_of_pieces),
         cmocka_unit_test(test_arena),
         cmocka_unit_test(test_utf8),
         cmocka_unit_test(test_base64),
