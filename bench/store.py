@@ -22,14 +22,25 @@ def store(report: Any, options: Any) -> None:
             done = cluster.cli(*words, timeout=600)
             assert done.returncode == 0, done.stderr
 
-        def seconds(call: Callable[[], Any]) -> float:
+        def clear(*stored: str) -> None:
+            """Both sides make new files: to replace one costs a flush, and pages that are not free yet."""
+            run(["rm", "-f", "1", "2", "3"], cwd=here, timeout=600)
+            for path in stored:
+                eider("hadoop", "fs", "-rm", "-f", "-skipTrash", path)
+                wait_until(lambda: not any(w["blocks"] for w in cluster.rest("GET", "/v1/store")[1]["workers"]),
+                           200, "the blocks are removed")
+
+        def seconds(call: Callable[[], Any], before: Callable[[], Any] = lambda: None) -> float:
+            before()
             os.sync()
             begin = time.monotonic()
             call()
             return time.monotonic() - begin
 
-        def ratio(what: str, ours: Callable[[], Any], plain: Callable[[], Any], goal: float, runs: int) -> None:
-            report.add(what, statistics.median(seconds(ours) / seconds(plain) for _ in range(runs)), "x", goal)
+        def ratio(what: str, ours: Callable[[], Any], plain: Callable[[], Any], goal: float, runs: int,
+                  before: Callable[[], Any] = lambda: None) -> None:
+            ratios = [seconds(ours, before) / seconds(plain, before) for _ in range(runs)]
+            report.add(what, statistics.median(ratios), "x", goal, spread=(min(ratios), max(ratios)))
 
         def copy(script: str) -> Callable[[], Any]:
             return lambda: run(["sh", "-c", script], cwd=here, timeout=600)
@@ -37,10 +48,12 @@ def store(report: Any, options: Any) -> None:
         eider("store", "create")
         oracle_run(f"COPY (SELECT hash(range) AS a, hash(-range) AS b FROM range(62000000)) TO '{here}/big.parquet'")
         ratio("store: put of 1 GB to three times cp and fsync",
-              lambda: eider("hadoop", "fs", "-put", "-f", f"{here}/big.parquet", "/"),
-              copy("for i in 1 2 3; do rm -f $i; cp --reflink=never big.parquet $i; sync $i; done"), 1.3, 3)
-        ratio("store: get of 1 GB to cp", lambda: eider("hadoop", "fs", "-get", "-f", "/big.parquet", f"{here}/2"),
-              copy("rm 1; cp --reflink=never big.parquet 1"), 1.5, 3)
+              lambda: eider("hadoop", "fs", "-put", f"{here}/big.parquet", "/"),
+              copy("for i in 1 2 3; do cp --reflink=never big.parquet $i; sync $i; done"), 1.3, 3,
+              lambda: clear("/big.parquet"))
+        eider("hadoop", "fs", "-put", "-f", f"{here}/big.parquet", "/")
+        ratio("store: get of 1 GB to cp", lambda: eider("hadoop", "fs", "-get", "/big.parquet", f"{here}/2"),
+              copy("cp --reflink=never big.parquet 1"), 1.5, 5, clear)
         asks: Dict[str, Callable[[], None]] = {
             "stored": lambda: eider("sql", "SELECT max(a), min(b) + 1 FROM 'hdfs:///big.parquet' WHERE a % 3 = 0"),
             "plain": lambda: eider("sql", f"SELECT max(a), min(b) + 1 FROM '{here}/big.parquet' WHERE a % 3 = 0")}
@@ -59,11 +72,11 @@ def store(report: Any, options: Any) -> None:
                 os.rename(f"{here}/small/{i}", f"{here}/few/{i}")
             with hdfs(3) as (theirs, _):
                 for what, words in (("put of 1 GB", ("-put", f"{here}/big.parquet", "{}/again")),
-                                    ("get of 1 GB", ("-get", "-f", "{}/again", f"{here}/2")),
+                                    ("get of 1 GB", ("-get", "{}/again", f"{here}/2")),
                                     ("put of 500 small files", ("-put", f"{here}/few", "{}/few"))):
-                    took = seconds(lambda: shell(*(word.format(theirs) for word in words)).check_returncode())
+                    took = seconds(lambda: shell(*(word.format(theirs) for word in words)).check_returncode(), clear)
                     report.add(f"store: {what}, HDFS to Eider",
-                               took / seconds(lambda: eider("hadoop", "fs", *(word.format("") for word in words))), "x")
+                               took / seconds(lambda: eider("hadoop", "fs", *(w.format("") for w in words)), clear), "x")
 
 
 def store_repair(report: Any, options: Any) -> None:
