@@ -75,8 +75,8 @@ def store(report: Any, options: Any) -> None:
                                     ("get of 1 GB", ("-get", "{}/again", f"{here}/2")),
                                     ("put of 500 small files", ("-put", f"{here}/few", "{}/few"))):
                     took = seconds(lambda: shell(*(word.format(theirs) for word in words)).check_returncode(), clear)
-                    report.add(f"store: {what}, HDFS to Eider",
-                               took / seconds(lambda: eider("hadoop", "fs", *(w.format("") for w in words)), clear), "x")
+                    ours = seconds(lambda: eider("hadoop", "fs", *(word.format("") for word in words)), clear)
+                    report.add(f"store: {what}, HDFS to Eider", took / ours, "x")
 
 
 def store_repair(report: Any, options: Any) -> None:

@@ -100,7 +100,7 @@ def test_keys_come_from_the_usual_places():
     with open(home + "/.aws/credentials", "w", encoding="utf-8") as f:
         f.write(
             f"[default]\naws_access_key_id=no\n[work]\r\naws_access_key_id = {KEY}\r\n"
-                f"aws_secret_access_key = {SECRET}\n"
+            f"aws_secret_access_key = {SECRET}\n"
         )
     ok(CLUSTER, "hadoop", "fs", "-cat", "s3://bucket/a.csv", env=dict(bare, AWS_PROFILE="work"))
 
