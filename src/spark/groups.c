@@ -106,8 +106,9 @@ static int all_keys(struct ei_spark_reader *r, const struct ei_spark_relation *r
     return 0;
 }
 
-/* GROUPING SETS: `places` has where each key begins and ends in the list of keys. */
-static void put_sets(struct ei_pb m, const struct ei_buf *keys, const size_t *places,
+/* GROUPING SETS: `places` has where each key begins and ends in the list of keys. A client can
+ * write this field too, so a set may name a key that is not there: false. */
+static bool put_sets(struct ei_pb m, const struct ei_buf *keys, const size_t *places, size_t count,
                      struct ei_buf *out) {
     struct ei_pb_field set, place;
     ei_buf_puts(out, "GROUPING SETS (");
@@ -116,6 +117,8 @@ static void put_sets(struct ei_pb m, const struct ei_buf *keys, const size_t *pl
             continue;
         ei_buf_puts(out, n++ == 0 ? "(" : ", (");
         for (size_t k = 0; ei_pb_next(&set.body, &place); k++) {
+            if (place.value < 1 || place.value > count)
+                return false;
             const size_t *at = places + 2 * (place.value - 1);
             ei_buf_puts(out, k == 0 ? "" : ", ");
             ei_buf_append(out, keys->data + at[0], at[1] - at[0]);
@@ -123,6 +126,7 @@ static void put_sets(struct ei_pb m, const struct ei_buf *keys, const size_t *pl
         ei_buf_putc(out, ')');
     }
     ei_buf_putc(out, ')');
+    return true;
 }
 
 static int sql_keys(struct ei_spark_reader *r, struct ei_pb m, const struct ei_spark_relation *rel,
@@ -139,7 +143,8 @@ static int sql_keys(struct ei_spark_reader *r, struct ei_pb m, const struct ei_s
         }
     const char *list = keys.len > 0 ? keys.data : "()";
     if (rc == 0 && ei_pb_find(m, EI_SQL_SETS, &f)) {
-        put_sets(m, &keys, places, &sets);
+        if (!put_sets(m, &keys, places, n / 2, &sets))
+            rc = ei_spark_fail(r->f, EI_SPARK_FAIL_GROUPS, "A grouping set names no key");
         *group = ei_spark_text(r, "%s", sets.data);
     } else if (rc == 0) {
         *group = kind == 1 ? ei_spark_text(r, "%s", list)

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "spark/arrow.h"
+#include "spark/internal.h"
 #include "spark/plan.h"
 #include "spark/show.h"
 
@@ -119,6 +120,26 @@ static void test_damaged_plans_are_refused(void **state) {
     free(nothing);
 }
 
+/* Fields that only our parser of SQL writes can come from a client as well. */
+static void test_a_grouping_set_without_its_key(void **state) {
+    (void)state;
+    for (uint64_t place = 0; place < 2; place++) {
+        struct ei_buf range = {0}, input = {0}, set = {0}, aggregate = {0}, plan = {0};
+        ei_pb_put_number(&range, 2, 5);
+        ei_pb_put_number(&range, 3, 1);
+        ei_pb_put_message(&input, 15, &range);
+        ei_pb_put_message(&aggregate, 1, &input);
+        ei_pb_put_number(&aggregate, EI_SQL_LIST, 1);
+        ei_pb_put_number(&set, 1, place);
+        ei_pb_put_message(&aggregate, EI_SQL_SETS, &set);
+        ei_pb_put_message(&plan, 9, &aggregate);
+        char *got = sql_of((const uint8_t *)plan.data, plan.len);
+        assert_non_null(strstr(got, "names no key"));
+        free(got);
+        ei_buf_release(&plan);
+    }
+}
+
 /* A relation inside of a relation, and so on. */
 static void test_depth_has_a_limit(void **state) {
     (void)state;
@@ -219,6 +240,7 @@ int main(int argc, char **argv) {
         cmocka_unit_test(test_recorded_programs),
         cmocka_unit_test(test_damaged_plans_are_refused),
         cmocka_unit_test(test_depth_has_a_limit),
+        cmocka_unit_test(test_a_grouping_set_without_its_key),
         cmocka_unit_test(test_doubles_are_java_s),
         cmocka_unit_test(test_show_cuts_and_pads),
         cmocka_unit_test(test_types_are_read_and_named),
