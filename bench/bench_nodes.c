@@ -1,5 +1,5 @@
 /* Workers that register and send heartbeats, and do nothing else: a thousand real ones do not fit
- * on a small machine. For bench/scheduler.py; it ends with its standard input.
+ * on a small machine. For bench/scrape.py; it ends with its standard input.
  *
  * usage: bench_nodes HOST:PORT PKI-FOLDER COUNT */
 #include "base/mem.h"

@@ -49,8 +49,8 @@ uint32_t ei_crc32c_join(uint32_t first, uint32_t second, size_t second_len) {
 __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, const unsigned char *p,
                                                                size_t len) {
     uint64_t c = crc;
-    if (len >=
-        THIRDS_FROM_BYTES) { /* the instruction takes three cycles, and one can start in each */
+    /* The instruction takes three cycles, and one can start in each. */
+    if (len >= THIRDS_FROM_BYTES) {
         size_t third = len / 24 * 8;
         uint64_t d = 0, e = 0, words[3];
         for (size_t i = 0; i < third; i += 8) {

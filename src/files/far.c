@@ -142,11 +142,11 @@ static int gather_all(struct gathering *g, unsigned how, struct ei_error *e) {
     const struct ei_foreign *at = g->at;
     if (how == EI_FAR_MATCH) {
         int rc = ei_braces_expand(at->path, gather_matches, g, e);
-        return rc == 0 && json_object_array_length(g->items) == 0 &&
-                       strpbrk(at->path, "*?[{\\") != NULL
-                   ? gather_one(g, at, e) /* a name may have signs in it */
-               : rc == 0 && json_object_array_length(g->items) == 0 ? ei_foreign_missing(at, e)
-                                                                    : rc;
+        if (rc != 0 || json_object_array_length(g->items) > 0)
+            return rc;
+        /* A name may have signs in it. */
+        return strpbrk(at->path, "*?[{\\") != NULL ? gather_one(g, at, e)
+                                                   : ei_foreign_missing(at, e);
     }
     if (gather_one(g, at, e) != 0)
         return -1;
@@ -409,6 +409,11 @@ int ei_far_move(struct ei_far *f, const char *from, const char *to, unsigned fla
                  ? -1
                  : move_foreign(&a, &b, flags, e);
     return leave(&a, leave(&b, rc));
+}
+
+int ei_far_move_now(struct ei_far *f, const char *from, const char *to, unsigned flags,
+                    struct ei_error *e) {
+    return ei_far_flush(f, ei_far_move(f, from, to, flags, e), e);
 }
 
 int ei_far_remove(struct ei_far *f, const char *uri, struct ei_error *e) {

@@ -52,6 +52,8 @@ int ei_far_move(struct ei_far *f, const char *from, const char *to, unsigned fla
                 struct ei_error *e);
 int ei_far_flush(struct ei_far *f, int rc, struct ei_error *e); /* or drops them, if rc is -1 */
 /* These at once. */
+int ei_far_move_now(struct ei_far *f, const char *from, const char *to, unsigned flags,
+                    struct ei_error *e);
 int ei_far_make_parent(struct ei_far *f, const char *uri,
                        struct ei_error *e); /* she may write in it */
 int ei_far_put_text(struct ei_far *f, const char *uri, unsigned flags, const char *text,

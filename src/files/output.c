@@ -67,9 +67,11 @@ static int send_all(struct ei_far *f, const struct ei_far_output *o, const char 
     return ei_far_flush(f, send_tree(&(struct sending){f, o}, AT_FDCWD, o->local, uri, 0, e), e);
 }
 
-static int move(struct ei_far *f, const char *from, const char *to, unsigned flags,
-                struct ei_error *e) {
-    return ei_far_flush(f, ei_far_move(f, from, to, flags, e), e);
+static int mark_success(struct ei_far *f, const char *directory, struct ei_error *e) {
+    char *success = ei_path_join(directory, "_SUCCESS");
+    int rc = ei_far_put_text(f, success, EI_NAME_REPLACE, "", e);
+    free(success);
+    return rc;
 }
 
 static int taken(const char *target, struct ei_error *e) {
@@ -124,10 +126,7 @@ static int gather_parts(struct ei_far *f, const struct ei_far_output *o, const s
         free(from);
         free(to);
     }
-    char *success = ei_path_join(p->won, "_SUCCESS");
-    rc = ei_far_flush(f, rc, e) != 0 ? -1 : ei_far_put_text(f, success, EI_NAME_REPLACE, "", e);
-    free(success);
-    return rc;
+    return ei_far_flush(f, rc, e) != 0 ? -1 : mark_success(f, p->won, e);
 }
 
 static int send_to_store(struct ei_far *hers, struct ei_far *own, const struct ei_far_output *o,
@@ -135,14 +134,14 @@ static int send_to_store(struct ei_far *hers, struct ei_far *own, const struct e
     if (ei_far_mkdir(own, p->job, 0700, EI_NAME_PARENTS, e) != 0 ||
         ei_far_mkdir(own, p->attempt, 0700, EI_NAME_AGAIN, e) != 0 ||
         send_all(own, o, p->sent, e) != 0 ||
-        (move(own, p->attempt, p->task, EI_NAME_AGAIN, e) != 0 && e->code != EI_EXISTS))
+        (ei_far_move_now(own, p->attempt, p->task, EI_NAME_AGAIN, e) != 0 && e->code != EI_EXISTS))
         return -1;
     int left = o->kind == EI_OUTPUT_PART ? 0 : ei_far_exists(own, p->won, e);
     if (left <= 0)
         return left;
     if (o->kind == EI_OUTPUT_ALL_PARTS && gather_parts(own, o, p, e) != 0)
         return -1;
-    if (move(hers, p->won, o->target, EI_NAME_PARENTS | EI_NAME_AGAIN, e) == 0)
+    if (ei_far_move_now(hers, p->won, o->target, EI_NAME_PARENTS | EI_NAME_AGAIN, e) == 0)
         return 0;
     return e->code == EI_EXISTS ? taken(o->target, e) : -1;
 }
@@ -153,10 +152,6 @@ int ei_far_output_send(struct ei_far *hers, struct ei_far *own, const struct ei_
         struct places p = places_of(o);
         return release(&p, send_to_store(hers, own, o, &p, e));
     }
-    if (o->kind != EI_OUTPUT_ALL_PARTS)
-        return send_all(own, o, o->target, e);
-    char *success = ei_path_join(o->target, "_SUCCESS");
-    int rc = ei_far_put_text(own, success, EI_NAME_REPLACE, "", e);
-    free(success);
-    return rc;
+    return o->kind == EI_OUTPUT_ALL_PARTS ? mark_success(own, o->target, e)
+                                          : send_all(own, o, o->target, e);
 }

@@ -540,8 +540,7 @@ bool ei_worker_errands_release(struct worker *w); /* false: some are still under
 
 /* delivery.c */
 void ei_delivery_plan(struct worker *w, struct attempt *a); /* may add to a->inputs_pending */
-char *ei_delivery_directory(const struct worker *w,
-                            const struct attempt *a); /* borrowed, or NULL */
+char *ei_delivery_directory(const struct worker *w, const struct attempt *a); /* borrowed */
 /* True: its files are on their way, and it finishes again when they have arrived. */
 bool ei_delivery_begin(struct attempt *a, const Eider__V1__TaskEvent *event);
 bool ei_delivery_is_under_way(const struct attempt *a);

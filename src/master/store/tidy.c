@@ -64,9 +64,11 @@ static void look_at_own(const struct ei_master *m, bool tables, int64_t old_ms,
             continue;
         char *path = ei_path_join(uri, at->name);
         bool over = false;
-        if (!ei_directory_is_used(m, path, &over) && ++gone > 0)
+        if (!ei_directory_is_used(m, path, &over)) {
             ei_names_entry_add(entry, &(struct ei_name_change){EI_NAME_REMOVE, EI_NAME_DEEP,
                                                                path + ei_uri_prefix(path)});
+            gone++;
+        }
         free(path);
     }
 }

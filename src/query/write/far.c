@@ -83,11 +83,6 @@ void ei_far_write_abandon(const struct ei_write *w) {
 
 /* ---- the claim ---- */
 
-static int rename_now(struct ei_far *f, const char *from, const char *to, unsigned flags,
-                      struct ei_error *e) {
-    return ei_far_flush(f, ei_far_move(f, from, to, flags | EI_NAME_AGAIN, e), e);
-}
-
 static int take_claim(struct ei_far *f, const struct ei_write *w, struct ei_written_list *l,
                       struct ei_error *e) {
     char *pattern = ei_path_join(w->staging, "claim-*"), *list = ei_path_join(w->claim, "list"),
@@ -98,7 +93,7 @@ static int take_claim(struct ei_far *f, const struct ei_write *w, struct ei_writ
         struct json_object *there;
         rc = ei_far_look(f, EI_FAR_MATCH, pattern, &there, e);
         if (rc == 0 && strcmp(ei_files_text(there, "uri"), w->claim) != 0)
-            rc = rename_now(f, ei_files_text(there, "uri"), w->claim, 0, e);
+            rc = ei_far_move_now(f, ei_files_text(there, "uri"), w->claim, EI_NAME_AGAIN, e);
         json_object_put(there);
     }
     if (rc != 0 && e->code == EI_NOT_FOUND)
@@ -117,7 +112,8 @@ static int take_claim(struct ei_far *f, const struct ei_write *w, struct ei_writ
 bool ei_far_claim_end(const struct ei_write *w) {
     struct ei_far *f = take_all_rights(w);
     char *ended = ei_asprintf("%s/ended%s", w->staging, strrchr(w->claim, '-'));
-    int rc = ei_agent_give(f, rename_now(f, w->claim, ended, 0, &(struct ei_error){0}));
+    int rc =
+        ei_agent_give(f, ei_far_move_now(f, w->claim, ended, EI_NAME_AGAIN, &(struct ei_error){0}));
     free(ended);
     return rc == 0;
 }
@@ -211,8 +207,10 @@ static int place_directory(struct ei_far *f, const struct ei_write *w, struct ei
     if (rc == 0 && extra != NULL)
         rc = extra(data, there > 0 ? out : w->target, l, e);
     if (rc == 0 && there > 0)
-        rc = rename_now(f, out, w->target,
-                        EI_NAME_PARENTS | EI_NAME_REPLACE | (w->overwrite ? EI_NAME_DEEP : 0), e);
+        rc = ei_far_move_now(f, out, w->target,
+                             EI_NAME_AGAIN | EI_NAME_PARENTS | EI_NAME_REPLACE |
+                                 (w->overwrite ? EI_NAME_DEEP : 0),
+                             e);
     /* Who has lost the claim meanwhile has renamed nothing. */
     if (rc == 0 && w->claim != NULL && ei_far_exists(f, w->claim, e) <= 0)
         rc = ei_fail(e, EI_IO, "another gateway puts the files of %s into place", w->target);
@@ -227,7 +225,8 @@ static int place_file(struct ei_far *f, const struct ei_write *w, const struct e
     char *from = ei_path_join(w->staging, l->items[0].path);
     int rc = w->claim == NULL && ei_far_exists(f, from, e) == 0
                  ? ei_fail(e, EI_IO, "the file for %s is gone", w->target)
-                 : rename_now(f, from, w->target, w->overwrite ? EI_NAME_REPLACE : 0, e);
+                 : ei_far_move_now(f, from, w->target,
+                                   EI_NAME_AGAIN | (w->overwrite ? EI_NAME_REPLACE : 0), e);
     free(from);
     return rc;
 }
