@@ -41,6 +41,39 @@ def refused(machine, sentence, code, *arguments, stdin=None):
     assert before == (sorted(os.listdir(machine.directory)) if os.path.exists(machine.directory) else None)
 
 
+def send_files_along(first, laptop, shared):
+    """Through a directory that all machines share, or through the store that `cluster init` has made."""
+    home = os.path.dirname(first.directory)
+    with open(os.path.join(home, "upper.sh"), "w", encoding="utf-8") as f:
+        f.write("#!/bin/sh\ntr a-z A-Z\n")
+    os.chmod(f.name, 0o755)
+    mapreduce = [EIDER, "mapreduce", "--input", "upper.sh", "--map", "./upper.sh", "--output", "out"]
+    environment = {"EIDER_DATA_DIR": laptop.directory}
+    if shared:
+        done = run(mapreduce, cwd=home, env=environment)
+        assert done.returncode == 2 and "EIDER_STORE" in one_sentence(done.stderr), done.stderr
+        environment["EIDER_STORE"] = os.path.join(home, "store")
+    done = run(mapreduce, cwd=home, env=environment)
+    assert done.returncode == 0, done.stderr
+    with open(os.path.join(home, "out", "part-00000"), encoding="utf-8") as f:
+        assert f.read() == "#!/BIN/SH\nTR A-Z A-Z\n"
+    assert run([EIDER, "hadoop", "fs", "-put", "upper.sh", "u"], cwd=home, env=environment).returncode == 0
+    assert run([EIDER, "hadoop", "fs", "-cat", "u"], env=environment).stdout == "#!/bin/sh\ntr a-z A-Z\n"
+
+
+def test_without_a_store_a_shared_directory_is_named():
+    with machines(2) as (first, laptop):
+        home = os.path.dirname(first.directory)
+        done = run([EIDER, "cluster", "init", "--address", first.address, "--cores", "2"],
+                   env={"EIDER_DATA_DIR": first.directory, "EIDER_STORE": os.path.join(home, "store")})
+        assert done.returncode == 0, done.stderr
+        works(laptop, "connect", ticket(first, "anna"))
+        with open(os.path.join(first.directory, "accounts"), "a", encoding="utf-8") as f:
+            f.write(f"anna {pwd.getpwuid(os.geteuid()).pw_name}\n")
+        os.chmod(home, 0o755)
+        send_files_along(first, laptop, shared=True)
+
+
 def test_everything_works_from_there():
     with machines(2) as (first, laptop):
         begin(first)
@@ -77,19 +110,7 @@ def test_everything_works_from_there():
         assert works(first, "kv", "get", "/a") == "x\n"
         assert works(laptop, "lock", "one", "--", "echo", "mine") == "mine\n"
 
-        # Files are sent along through the store, which `cluster init` has made.
-        home = os.path.dirname(first.directory)
-        with open(os.path.join(home, "upper.sh"), "w", encoding="utf-8") as f:
-            f.write("#!/bin/sh\ntr a-z A-Z\n")
-        os.chmod(f.name, 0o755)
-        mapreduce = [EIDER, "mapreduce", "--input", "upper.sh", "--map", "./upper.sh", "--output", "out"]
-        environment = {"EIDER_DATA_DIR": laptop.directory}
-        done = run(mapreduce, cwd=home, env=environment)
-        assert done.returncode == 0, done.stderr
-        with open(os.path.join(home, "out", "part-00000"), encoding="utf-8") as f:
-            assert f.read() == "#!/BIN/SH\nTR A-Z A-Z\n"
-        assert run([EIDER, "hadoop", "fs", "-put", "upper.sh", "u"], cwd=home, env=environment).returncode == 0
-        assert run([EIDER, "hadoop", "fs", "-cat", "u"], env=environment).stdout == "#!/bin/sh\ntr a-z A-Z\n"
+        send_files_along(first, laptop, shared=False)
 
         cluster = eider.Cluster(laptop.directory)
         assert list(cluster.sql(SQL)) == [{"n": 1000000, "s": 499999500000}]

@@ -223,7 +223,8 @@ def test_body_limits():
             assert status == 413, (route, "chunked", status, answer)
             if route.limit > 0:
                 status, answer, _ = ask(connection, route.method, route.path, admin, b" " * route.limit)
-                assert status in ((400, 401) if route.path in SIGNED else (200, 400, 404)), (route, status, answer)
+                unsigned = route.path.startswith("/v1/store/signed/")
+                assert status in ((401,) if unsigned else (200, 400, 404)), (route, status, answer)
 
 
 def test_still_well():

@@ -13,6 +13,7 @@ import time
 import urllib.parse
 
 from harness import Cluster, main, oracle_run, run, temporary, wait_until
+from killing import kill_beside
 
 CLUSTER = None
 MB = 1 << 20
@@ -112,6 +113,7 @@ def test_many_files_and_streaming():
     assert fs("-cat", "/out/part-*").strip() == "5"
     ok("mapreduce", "--input", "hdfs:///out", "--map", "cat", "--output", "hdfs:///again")
     assert fs("-cat", "/again/part-*").strip() == "5"
+    assert "takes a path" in refused("run", "--output-dir", "gs://b/o", "--", "true", code=2)
     fs("-rm", "-r", "-skipTrash", "/many")
 
 
@@ -251,7 +253,6 @@ def test_webhdfs_and_a_hadoop_home():
 
 def test_nothing_acknowledged_is_lost():
     """Writers go on while workers and masters are killed; then all begins anew, and from a backup."""
-    chance = random.Random(int(os.environ.get("EIDER_SEED", "1")))
     tried, acknowledged, stop = {}, set(), threading.Event()
     here = temporary()
     with Cluster(workers=4, options=["--masters", "3"]) as c:
@@ -277,20 +278,7 @@ def test_nothing_acknowledged_is_lost():
         ok("store", "create", c=c)
         fs("-mkdir", "/k", c=c)
         writers = [threading.Thread(target=write, args=(name,)) for name in "ab"]
-        for writer in writers:
-            writer.start()
-        try:
-            for _ in range(int(os.environ.get("EIDER_STORE_ROUNDS", "8"))):
-                before = len(acknowledged)
-                wait_until(lambda: len(acknowledged) > before + 2, 60, "files are written")
-                c.note_processes()
-                pid = chance.choice(c.recorded_pids(chance.choice(("worker", "master"))))
-                if pid > 0 and os.path.exists(f"/proc/{pid}"):
-                    os.kill(pid, signal.SIGKILL)
-        finally:
-            stop.set()
-            for writer in writers:
-                writer.join()
+        kill_beside(c, writers, stop, acknowledged, ("worker", "master"), rounds=8, between=2)
         wait_until(lambda: report(c)["owed"] == report(c)["missing"] == 0, 90, "all copies are made")
         check()
         ok("admin", "backup", here + "/backup", c=c)

@@ -1,13 +1,12 @@
 """Tables in the replicated store, machines that share nothing, and workers with several disks."""
 import glob
 import os
-import random
 import shutil
-import signal
 import threading
 
 from far import ROWS, ok, refused, submit_sql
 from harness import Cluster, main, temporary, wait_until
+from killing import kill_beside
 from machines import tokens, wired_machines
 
 CLUSTER = None
@@ -59,7 +58,7 @@ def test_quotas_and_the_trash():
 
 
 def test_inserts_count_once_while_processes_are_killed():
-    chance, c = random.Random(int(os.environ.get("EIDER_SEED", "1"))), CLUSTER
+    c = CLUSTER
     c.sql("CREATE TABLE log AS SELECT -1::BIGINT AS batch, 0::BIGINT AS i LIMIT 0")
     acknowledged, stop = set(), threading.Event()
 
@@ -73,20 +72,7 @@ def test_inserts_count_once_while_processes_are_killed():
             if stop.is_set():
                 return
     writers = [threading.Thread(target=write, args=way) for way in ((0, c.sql), (1, lambda sql: submit_sql(c, sql)))]
-    for writer in writers:
-        writer.start()
-    try:
-        for _ in range(int(os.environ.get("EIDER_STORE_ROUNDS", "6"))):
-            before = len(acknowledged)
-            wait_until(lambda: len(acknowledged) > before + 3, 60, "rows are inserted")
-            c.note_processes()
-            for pid in chance.sample(c.recorded_pids(chance.choice(("worker", "master", "gateway"))) or [None], 1):
-                if pid and os.path.exists(f"/proc/{pid}"):
-                    os.kill(pid, signal.SIGKILL)
-    finally:
-        stop.set()
-        for writer in writers:
-            writer.join()
+    kill_beside(c, writers, stop, acknowledged, ("worker", "master", "gateway"), rounds=6, between=3)
     wait_until(lambda: c.cli("sql", "SELECT 1").returncode == 0, 30, "it answers")
     found = dict(c.sql("SELECT batch, count(*) FROM log GROUP BY batch").rows)
     assert acknowledged <= set(found) and set(found.values()) == {5000}, (
