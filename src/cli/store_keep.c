@@ -24,20 +24,29 @@ static void forget_old(const char *directory) {
         (void)closedir(dir);
 }
 
+/* Others would find it under that name. */
+static int is_unchanged(int fd, int copy, const char *hash, struct ei_error *e) {
+    char now[EI_SHA256_HEX];
+    if (lseek(fd, 0, SEEK_SET) != 0)
+        return ei_fail_errno(e, EI_IO, errno, "it cannot be read twice");
+    if (ei_copy_hashed(fd, copy, now, e) != 0)
+        return -1;
+    return strcmp(now, hash) == 0
+               ? 0
+               : ei_fail(e, EI_INVALID, "a file of the job changed while it was sent: try again");
+}
+
 static int keep_shared(const struct ei_store *s, int fd, const char *hash, char **kept,
                        struct ei_error *e) {
     char *directory = ei_path_join(s->root, EI_STORE_KEPT),
-         *name = ei_path_join("/" EI_STORE_KEPT, hash), copied[EI_SHA256_HEX] = "";
+         *name = ei_path_join("/" EI_STORE_KEPT, hash);
     struct ei_store_draft d;
     int rc = ei_mkdirs(directory, 0755, e);
     *kept = ei_path_join(directory, hash);
     forget_old(directory);
     if (rc == 0 && utimensat(AT_FDCWD, *kept, NULL, 0) != 0 &&
         (rc = ei_store_draft(s, name, true, &d, e)) == 0) {
-        rc = ei_copy_hashed(fd, d.fd, copied, e);
-        if (rc == 0 && strcmp(copied, hash) != 0) /* others would find it under that name */
-            rc = ei_fail(e, EI_INVALID, "a file of the job changed while it was sent: try again");
-        rc = ei_store_finish(&d, rc == 0, e);
+        rc = ei_store_finish(&d, is_unchanged(fd, d.fd, hash, e) == 0, e);
     }
     free(directory);
     free(name);
@@ -59,9 +68,10 @@ static int keep_replicated(const struct ei_store *s, int fd, const char *hash, c
     int rc = ei_store_set_times(s, uri, now, e);
     if (rc != 0 && e->code == EI_NOT_FOUND)
         rc = ei_far_flush(s->far,
-                          ei_far_mkdir(s->far, directory, 0700, EI_NAME_PARENTS, e) != 0
+                          ei_far_mkdir(s->far, directory, 0700, EI_NAME_PARENTS, e) != 0 ||
+                                  ei_far_put(s->far, uri, 0, ei_files_from_fd, &fd, e) != 0
                               ? -1
-                              : ei_far_put(s->far, uri, 0, ei_files_from_fd, &fd, e),
+                              : is_unchanged(fd, -1, hash, e),
                           e);
     if (rc == 0 || e->code == EI_EXISTS)
         rc = ei_far_look(s->far, EI_FAR_READABLE, uri, &file, e);

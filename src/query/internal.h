@@ -186,7 +186,7 @@ bool ei_far_claim_end(const struct ei_write *w);
 int ei_kept_read(struct ei_agent *a, const char *path, size_t max_bytes, struct ei_buf *out,
                  struct ei_error *e); /* EI_NOT_FOUND: it is not there */
 int ei_kept_write(struct ei_agent *a, const char *path, const char *text, struct ei_error *e);
-bool ei_kept_exists(struct ei_agent *a, const char *path);
+int ei_kept_exists(struct ei_agent *a, const char *path, struct ei_error *e); /* 1, 0 or -1 */
 void ei_kept_remove(struct ei_agent *a, const char *path);
 /* Those whose names begin so, and that were written before then; but for one. */
 void ei_kept_remove_old(struct ei_agent *a, const char *directory, const char *first,
@@ -353,7 +353,7 @@ bool ei_describe_typeless(const char *sql);
 /* ---- graves.c: files that go when no job needs them ---- */
 int ei_grave_mark(const struct ei_query_host *h, const char *directory,
                   struct ei_error *e); /* of a dropped table */
-bool ei_grave_is_marked(const struct ei_query_host *h, const char *directory);
+int ei_grave_is_marked(const struct ei_query_host *h, const char *directory, struct ei_error *e);
 void ei_graves_start(struct ei_query_host *h);
 void ei_graves_stop(struct ei_query_host *h);
 

@@ -317,8 +317,11 @@ static void commit_work(struct ei_query *q) {
     if (q->work_rc != 0 && q->list_read && p->table != NULL && p->table->base != NULL &&
         !base_is_gone(q))
         undo_work(q); /* files that were moved before the list could be written */
-    if (q->work_rc == 0 && q->commits && p->table != NULL && p->table->base == NULL)
-        p->table->made = ei_grave_is_marked(q->host, p->table->directory);
+    if (q->work_rc == 0 && q->commits && p->table != NULL && p->table->base == NULL) {
+        int marked = ei_grave_is_marked(q->host, p->table->directory, &q->error);
+        p->table->made = marked > 0;
+        q->work_rc = EI_MIN(marked, 0);
+    }
     ei_written_release(&list);
 }
 

@@ -48,9 +48,9 @@ int ei_grave_mark(const struct ei_query_host *h, const char *directory, struct e
     return rc;
 }
 
-bool ei_grave_is_marked(const struct ei_query_host *h, const char *directory) {
+int ei_grave_is_marked(const struct ei_query_host *h, const char *directory, struct ei_error *e) {
     char *path = ei_path_join(directory, EI_DROPPED_MARK);
-    bool marked = ei_kept_exists(h->agent, path);
+    int marked = ei_kept_exists(h->agent, path, e);
     free(path);
     return marked;
 }

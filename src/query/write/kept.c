@@ -24,11 +24,11 @@ int ei_kept_write(struct ei_agent *a, const char *path, const char *text, struct
     return ei_agent_give(f, ei_far_put_text(f, path, EI_NAME_REPLACE, text, e));
 }
 
-bool ei_kept_exists(struct ei_agent *a, const char *path) {
+int ei_kept_exists(struct ei_agent *a, const char *path, struct ei_error *e) {
     if (!ei_is_far(path))
         return access(path, F_OK) == 0;
     struct ei_far *f = ei_agent_take(a, EI_AGENT_ITSELF);
-    return ei_agent_give(f, ei_far_exists(f, path, NULL)) > 0;
+    return ei_agent_give(f, ei_far_exists(f, path, e));
 }
 
 void ei_kept_remove(struct ei_agent *a, const char *path) {

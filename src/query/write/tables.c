@@ -164,9 +164,10 @@ static bool same_table(const char *directory, const char *other) {
 static int start_from_base(struct ei_table_write *t, struct json_object *files,
                            struct ei_error *e) {
     struct ei_manifest base;
-    if (!ei_kept_exists(t->host->agent, t->base)) /* it was planned long ago */
+    int there = ei_kept_exists(t->host->agent, t->base, e);
+    if (there == 0) /* it was planned long ago */
         return ei_fail(e, EI_STALE, "table %s has another list of files than %s", t->name, t->base);
-    if (ei_manifest_read(t->host, t->base, &base, e) != 0)
+    if (there < 0 || ei_manifest_read(t->host, t->base, &base, e) != 0)
         return -1;
     EI_ASSERT(base.directory != NULL);
     int rc = same_table(base.directory, t->directory) && same_columns(&base.columns, &t->columns)
