@@ -6,7 +6,8 @@ import statistics
 import sys
 import tempfile
 import time
-from typing import Any, Callable, Dict
+from typing import Any, Callable, Dict, Optional
+from unittest import mock
 
 from harness import Cluster, oracle_run, run, wait_until
 
@@ -17,9 +18,11 @@ SMALL_FILES = 10000
 
 
 def store(report: Any, options: Any) -> None:
-    with Cluster(workers=3, cores=1) as cluster, tempfile.TemporaryDirectory() as here:
-        def eider(*words: str) -> None:
-            done = cluster.cli(*words, timeout=600)
+    """Without hot columns: a query has to read its file."""
+    with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="0"), Cluster(workers=3, cores=1) as cluster, \
+            tempfile.TemporaryDirectory() as here:
+        def eider(*words: str, env: Optional[Dict[str, str]] = None) -> None:
+            done = cluster.cli(*words, timeout=600, env=env)
             assert done.returncode == 0, done.stderr
 
         def clear(*stored: str) -> None:
@@ -37,7 +40,7 @@ def store(report: Any, options: Any) -> None:
             call()
             return time.monotonic() - begin
 
-        def ratio(what: str, ours: Callable[[], Any], plain: Callable[[], Any], goal: float, runs: int,
+        def ratio(what: str, ours: Callable[[], Any], plain: Callable[[], Any], goal: Optional[float], runs: int,
                   before: Callable[[], Any] = lambda: None) -> None:
             ratios = [seconds(ours, before) / seconds(plain, before) for _ in range(runs)]
             report.add(what, statistics.median(ratios), "x", goal, spread=(min(ratios), max(ratios)))
@@ -47,10 +50,14 @@ def store(report: Any, options: Any) -> None:
 
         eider("store", "create")
         oracle_run(f"COPY (SELECT hash(range) AS a, hash(-range) AS b FROM range(62000000)) TO '{here}/big.parquet'")
+        thrice = copy("for i in 1 2 3; do cp --reflink=never big.parquet $i; sync $i; done")
         ratio("store: put of 1 GB to three times cp and fsync",
-              lambda: eider("hadoop", "fs", "-put", f"{here}/big.parquet", "/"),
-              copy("for i in 1 2 3; do cp --reflink=never big.parquet $i; sync $i; done"), 1.3, 3,
+              lambda: eider("hadoop", "fs", "-put", f"{here}/big.parquet", "/"), thrice, 1.3, 3,
               lambda: clear("/big.parquet"))
+        guest = cluster.person("guest")[0]
+        ratio("store: the same with each copy through TLS",
+              lambda: eider("hadoop", "fs", "-put", f"{here}/big.parquet", "big", env=guest), thrice, None, 3,
+              lambda: clear("/user/guest/big"))
         eider("hadoop", "fs", "-put", "-f", f"{here}/big.parquet", "/")
         ratio("store: get of 1 GB to cp", lambda: eider("hadoop", "fs", "-get", "/big.parquet", f"{here}/2"),
               copy("cp --reflink=never big.parquet 1"), 1.5, 5, clear)
@@ -59,7 +66,7 @@ def store(report: Any, options: Any) -> None:
             "plain": lambda: eider("sql", f"SELECT max(a), min(b) + 1 FROM '{here}/big.parquet' WHERE a % 3 = 0")}
         for ask in list(asks.values()) * 2:
             ask()
-        ratio("store: a query to the same over a plain file", asks["stored"], asks["plain"], 1.03, 5)
+        ratio("store: a query to the same over a plain file", asks["stored"], asks["plain"], 1.03, 21)
         os.mkdir(f"{here}/small")
         for i in range(SMALL_FILES):
             with open(f"{here}/small/{i}", "wb") as f:

@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #define FOLDERS 256
+#define CACHED_BYTES (64u << 20) /* of a draft: more would push out the pages that tasks read */
+#define SECTOR_BYTES 4096
 #define ONE_BY_ONE_MAX 8 /* blocks: for more the whole file system is flushed once */
 
 char *ei_block_path(const char *dir, const struct ei_file_block *b) {
@@ -30,6 +32,18 @@ static char *sums_path(const char *dir, const struct ei_file_block *b) {
 
 char *ei_draft_path(const char *dir, uint64_t id) {
     return ei_asprintf("%s/new/%016" PRIx64, dir, id);
+}
+
+static char *draft_sums_path(const char *dir, uint64_t id) {
+    return ei_asprintf("%s/new/%016" PRIx64 ".sum", dir, id);
+}
+
+static void remove_draft(const char *dir, uint64_t id) {
+    char *draft = ei_draft_path(dir, id), *sums = draft_sums_path(dir, id);
+    (void)unlink(sums);
+    (void)unlink(draft);
+    free(sums);
+    free(draft);
 }
 
 static int flush(const char *path, int (*how)(int), struct ei_error *e) {
@@ -86,12 +100,74 @@ void ei_drafts_tidy(const char *dir, int64_t older_s) {
 int ei_block_draft(const char *dir, uint64_t id, bool fresh, struct ei_error *e) {
     char *path = ei_draft_path(dir, id);
     if (fresh)
-        (void)unlink(path);
+        remove_draft(dir, id);
     int fd = open(path, O_WRONLY | O_CLOEXEC | (fresh ? O_CREAT | O_EXCL : 0), 0600);
     if (fd < 0)
         (void)ei_fail_errno(e, EI_IO, errno, "cannot write %s", path);
     free(path);
     return fd;
+}
+
+void ei_piece_reserve(struct ei_buf *piece) {
+    if (piece->data != NULL)
+        return;
+    piece->capacity = EI_PIECE_BYTES + SECTOR_BYTES;
+    piece->data = aligned_alloc(SECTOR_BYTES, piece->capacity);
+    EI_ASSERT(piece->data != NULL);
+}
+
+/* False: the file system cannot do it, or a plain write will say why not. */
+static bool write_uncached(int fd, uint32_t at, const char *piece) {
+    struct ei_buf copy = {0};
+    if ((uintptr_t)piece % SECTOR_BYTES != 0) {
+        ei_piece_reserve(&copy);
+        piece = memcpy(copy.data, piece, EI_PIECE_BYTES);
+    }
+    bool done = fcntl(fd, F_SETFL, O_DIRECT) == 0 &&
+                pwrite(fd, piece, EI_PIECE_BYTES, at) == EI_PIECE_BYTES;
+    (void)fcntl(fd, F_SETFL, 0);
+    ei_buf_release(&copy);
+    return done;
+}
+
+/* They spare the seal a reading; it reads from where they end. */
+static void note_sums(const char *dir, uint64_t id, uint32_t at, const char *piece) {
+    char *path = draft_sums_path(dir, id);
+    struct ei_buf sums = {0};
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    for (size_t i = 0; i < EI_PIECE_BYTES; i += EI_CHUNK_BYTES)
+        ei_put_int(&sums, ei_crc32c(0, piece + i, EI_CHUNK_BYTES), 4);
+    if (fd >= 0 && at % EI_CHUNK_BYTES == 0 &&
+        lseek(fd, 0, SEEK_END) == 4 * (off_t)(at / EI_CHUNK_BYTES))
+        (void)ei_write_all(fd, sums.data, sums.len, NULL);
+    if (fd >= 0)
+        (void)close(fd);
+    ei_buf_release(&sums);
+    free(path);
+}
+
+static int write_piece(int fd, uint32_t at, const struct ei_buf *piece, struct ei_error *e) {
+    bool whole = piece->len == EI_PIECE_BYTES;
+    if (lseek(fd, 0, SEEK_END) != (off_t)at)
+        return ei_fail(e, EI_USAGE, "pieces of a block come one after the other");
+    if (whole && at >= CACHED_BYTES && write_uncached(fd, at, piece->data))
+        return 0;
+    int rc = ei_write_all(fd, piece->data, piece->len, e);
+    if (whole) /* or the flush at its end takes seconds */
+        (void)sync_file_range(fd, at, EI_PIECE_BYTES, SYNC_FILE_RANGE_WRITE);
+    return rc;
+}
+
+int ei_draft_append(const char *dir, uint64_t id, uint32_t at, const struct ei_buf *piece,
+                    struct ei_error *e) {
+    int fd = ei_block_draft(dir, id, false, e);
+    if (fd < 0)
+        return -1;
+    int rc = write_piece(fd, at, piece, e);
+    (void)close(fd);
+    if (rc == 0 && piece->len == EI_PIECE_BYTES)
+        note_sums(dir, id, at, piece->data);
+    return rc;
 }
 
 /* Having no descriptor left says nothing about the block. */
@@ -108,16 +184,20 @@ static int read_at(const char *path, int fd, void *to, size_t bytes, uint64_t at
     return n == (ssize_t)bytes ? 0 : unreadable(path, n < 0 ? errno : 0, e);
 }
 
-int ei_block_check(const char *path, const struct ei_file_block *b, struct ei_buf *sums,
-                   struct ei_error *e) {
+/* `known`: the sums of its first chunks. */
+static int check(const char *path, const struct ei_file_block *b, const struct ei_buf *known,
+                 struct ei_buf *sums, struct ei_error *e) {
     char *chunk = ei_malloc(EI_MIN(b->bytes, EI_CHUNK_BYTES));
     int fd = open(path, O_RDONLY | O_CLOEXEC), rc = 0;
     uint32_t crc = 0;
     for (uint32_t at = 0; rc == 0 && at < b->bytes; at += EI_CHUNK_BYTES) {
         size_t n = EI_MIN(b->bytes - at, EI_CHUNK_BYTES);
-        if ((rc = read_at(path, fd, chunk, n, at, e)) != 0)
+        size_t place = 4 * (size_t)(at / EI_CHUNK_BYTES);
+        bool is_known = place + 4 <= known->len;
+        if (!is_known && (rc = read_at(path, fd, chunk, n, at, e)) != 0)
             break;
-        uint32_t sum = ei_crc32c(0, chunk, n);
+        uint32_t sum =
+            is_known ? ei_load32((uint8_t *)known->data + place) : ei_crc32c(0, chunk, n);
         crc = ei_crc32c_join(crc, sum, n);
         if (sums != NULL)
             ei_put_int(sums, sum, 4);
@@ -127,6 +207,24 @@ int ei_block_check(const char *path, const struct ei_file_block *b, struct ei_bu
     if (fd >= 0)
         (void)close(fd);
     free(chunk);
+    return rc;
+}
+
+int ei_block_check(const char *path, const struct ei_file_block *b, struct ei_buf *sums,
+                   struct ei_error *e) {
+    return check(path, b, &(struct ei_buf){0}, sums, e);
+}
+
+static int check_draft(const char *dir, const struct ei_file_block *b, struct ei_buf *sums,
+                       struct ei_error *e) {
+    char *draft = ei_draft_path(dir, b->id), *noted = draft_sums_path(dir, b->id);
+    struct ei_buf known = {0};
+    if (b->bytes >= EI_PIECE_BYTES && ei_read_file(noted, EI_CHUNK_BYTES, &known, NULL) == 0)
+        (void)unlink(noted);
+    int rc = check(draft, b, &known, sums, e);
+    ei_buf_release(&known);
+    free(noted);
+    free(draft);
     return rc;
 }
 
@@ -142,7 +240,7 @@ static int prepare(const char *dir, const struct ei_file_block *b, bool flushes,
     char *draft = ei_draft_path(dir, b->id), *beside = sums_path(dir, b);
     struct ei_buf sums = {0};
     begin_sums(b, &sums);
-    int rc = ei_block_check(draft, b, &sums, e);
+    int rc = check_draft(dir, b, &sums, e);
     if (rc == 0 && b->bytes > EI_CHUNK_BYTES)
         rc = ei_write_file_atomic(beside, 0600, sums.data, sums.len, e);
     if (rc == 0 && (chmod(draft, 0444) != 0 || utimensat(AT_FDCWD, draft, times, 0) != 0))
@@ -183,11 +281,8 @@ int ei_blocks_seal(const char *dir, const struct ei_file_block *blocks, size_t c
         rc = flush(dir, syncfs, e);
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = publish(dir, &blocks[i], each, e);
-    for (size_t i = 0; rc != 0 && i < count; i++) {
-        char *draft = ei_draft_path(dir, blocks[i].id);
-        (void)unlink(draft);
-        free(draft);
-    }
+    for (size_t i = 0; rc != 0 && i < count; i++)
+        remove_draft(dir, blocks[i].id);
     return rc == 0 && !each ? flush(dir, syncfs, e) : rc;
 }
 

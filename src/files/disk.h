@@ -1,8 +1,9 @@
 /* Blocks in a directory of a worker. All of it blocks, and may be called from any thread.
  *
  *   XX/NAME      the bytes, as a plain file; XX: the last two digits of the id
- *   XX/NAME.sum  of a block of several chunks: its name, and CRC-32C of each chunk (u32, little
- * endian) new/ID       is being written        bad/NAME   was found damaged */
+ *   XX/NAME.sum  of a block of several chunks: its name, and CRC-32C of each (u32, little endian)
+ *   new/ID       is being written; new/ID.sum: the sums of its first chunks, or none
+ *   bad/NAME     was found damaged */
 #ifndef EIDER_FILES_DISK_H
 #define EIDER_FILES_DISK_H
 
@@ -16,7 +17,10 @@ int ei_blocks_open(const char *dir, void (*each)(void *data, struct ei_file_bloc
 char *ei_block_path(const char *dir, const struct ei_file_block *b);
 char *ei_draft_path(const char *dir, uint64_t id);
 int ei_block_draft(const char *dir, uint64_t id, bool fresh,
-                   struct ei_error *e); /* a descriptor to write */
+                   struct ei_error *e);      /* a descriptor to write */
+void ei_piece_reserve(struct ei_buf *piece); /* from where a disk takes it without a copy */
+int ei_draft_append(const char *dir, uint64_t id, uint32_t at, const struct ei_buf *piece,
+                    struct ei_error *e);
 /* Drafts become blocks if they are what their names say; then they outlive a power failure. */
 int ei_blocks_seal(const char *dir, const struct ei_file_block *blocks, size_t count,
                    struct ei_error *e);

@@ -158,6 +158,15 @@ int ei_disks_draft(struct ei_disks *d, uint64_t id, bool fresh, struct ei_error 
     return fd;
 }
 
+int ei_disks_append(struct ei_disks *d, uint64_t id, uint32_t at, const struct ei_buf *piece,
+                    struct ei_error *e) {
+    int fd = ei_disks_draft(d, id, at == 0, e);
+    if (fd < 0)
+        return -1;
+    (void)close(fd);
+    return ei_draft_append(directory_of(d, holder(d, NULL, id)), id, at, piece, e);
+}
+
 int ei_disks_seal(struct ei_disks *d, const struct ei_file_block *blocks, size_t count,
                   struct ei_error *e) {
     struct ei_file_block *own = ei_calloc(count + 1, sizeof *own);

@@ -34,6 +34,8 @@ const char *ei_disks_find(const struct ei_disks *d,
                           const struct ei_file_block *b); /* its directory, or any */
 /* As those of disk.h. */
 int ei_disks_draft(struct ei_disks *d, uint64_t id, bool fresh, struct ei_error *e);
+int ei_disks_append(struct ei_disks *d, uint64_t id, uint32_t at, const struct ei_buf *piece,
+                    struct ei_error *e); /* at 0: a fresh draft */
 int ei_disks_seal(struct ei_disks *d, const struct ei_file_block *blocks, size_t count,
                   struct ei_error *e);
 /* To a disk that stays, if it lies on one that is leaving. */

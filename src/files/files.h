@@ -16,10 +16,16 @@ struct ei_files { /* the first three are given, the rest begins as zeros */
     struct ei_map links;  /* address of a worker -> its connection */
     struct ei_map failed; /* ... that did not answer: the others are asked first */
 };
+
+/* ---- links.c ---- */
 void ei_files_release(struct ei_files *f);
 /* The body of the answer is appended to *out. */
 int ei_files_request(struct ei_files *f, const char *address, const char *method, const char *path,
                      const void *body, size_t len, struct ei_buf *out, struct ei_error *e);
+/* Its halves, as those of http.h. */
+int ei_files_send(struct ei_files *f, const char *address, const char *method, const char *path,
+                  const void *body, size_t len, struct ei_error *e);
+int ei_files_hear(struct ei_files *f, const char *address, struct ei_buf *out, struct ei_error *e);
 
 /* ---- read.c ---- */
 /* GET /v1/files with this query and path, page after page. `each` borrows. */
@@ -41,6 +47,8 @@ int ei_files_read_block(struct ei_files *f, const struct ei_file_block *b, const
 /* Of a block as a superuser has it listed: the directory of a copy on this machine that can be
  * read, for the caller to free; or NULL. */
 char *ei_files_block_here(struct json_object *block, const struct ei_file_block *b);
+char *ei_files_directory_here(struct json_object *worker,
+                              const char *below);                  /* ... that has this path */
 const char *ei_files_text(struct json_object *o, const char *key); /* "" without it */
 int64_t ei_files_int(struct json_object *o, const char *key);
 

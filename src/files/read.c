@@ -6,9 +6,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define CONNECT_MS 2000
-#define SILENT_MS 4000
-#define ANSWER_MS 600000 /* a worker that lives may flush for long */
 #define HOLDERS_MAX 16
 
 const char *ei_files_text(struct json_object *o, const char *key) {
@@ -20,36 +17,9 @@ int64_t ei_files_int(struct json_object *o, const char *key) {
     return json_object_get_int64(json_object_object_get(o, key));
 }
 
-void ei_files_release(struct ei_files *f) {
-    for (size_t i = 0; i < f->links.count; i++)
-        ei_http_client_close(f->links.entries[i].value);
-    ei_map_release(&f->links);
-    ei_map_release(&f->failed);
-}
-
 int ei_files_to_buf(void *data, const char *chunk, size_t n, struct ei_error *e) {
     ei_buf_append(data, chunk, n);
     return 0;
-}
-
-int ei_files_request(struct ei_files *f, const char *address, const char *method, const char *path,
-                     const void *body, size_t len, struct ei_buf *out, struct ei_error *e) {
-    struct ei_http_client *c = ei_map_get(&f->links, address);
-    const struct ei_http_target target = {.address = address,
-                                          .ca_path = f->ca_path,
-                                          .timeout_ms = ANSWER_MS,
-                                          .connect_ms = CONNECT_MS,
-                                          .silent_ms = SILENT_MS};
-    if (c == NULL && ei_http_client_open(&c, &target, e) == 0)
-        (void)ei_map_put(&f->links, address, c);
-    int status = c != NULL ? ei_http_client_request(c, method, path, NULL, body, len,
-                                                    ei_files_to_buf, out, e)
-                           : -1;
-    if (status >= 300)
-        (void)ei_http_answer_error(out->data != NULL ? out->data : "", out->len, status, e);
-    if (status < 0)
-        (void)ei_map_put(&f->failed, address, f);
-    return status >= 0 && status < 300 ? 0 : -1;
 }
 
 int ei_files_list(struct ei_files *f, const char *query, const char *path, ei_files_each each,
@@ -131,23 +101,27 @@ int ei_files_read_block(struct ei_files *f, const struct ei_file_block *b, const
     return rc;
 }
 
-char *ei_files_block_here(struct json_object *block, const struct ei_file_block *b) {
-    struct json_object *holders = json_object_object_get(block, "holders");
-    for (size_t i = 0; i < json_object_array_length(holders); i++) {
-        struct json_object *holder = json_object_array_get_idx(holders, i);
-        const char *list = strcmp(ei_files_text(holder, "host_id"), ei_host_id()) == 0
-                               ? ei_files_text(holder, "directory")
-                               : "";
-        for (size_t n; (n = strcspn(list, "\n")) > 0; list += n + (list[n] != '\0')) {
-            char *directory = ei_strndup(list, n), *path = ei_block_path(directory, b);
-            bool there = access(path, R_OK) == 0;
-            free(path);
-            if (there)
-                return directory;
-            free(directory);
-        }
+char *ei_files_directory_here(struct json_object *worker, const char *below) {
+    const char *list = strcmp(ei_files_text(worker, "host_id"), ei_host_id()) == 0
+                           ? ei_files_text(worker, "directory")
+                           : "";
+    for (size_t n; (n = strcspn(list, "\n")) > 0; list += n + (list[n] != '\0')) {
+        char *path = ei_asprintf("%.*s%s", (int)n, list, below);
+        bool there = access(path, R_OK) == 0;
+        free(path);
+        if (there)
+            return ei_strndup(list, n);
     }
     return NULL;
+}
+
+char *ei_files_block_here(struct json_object *block, const struct ei_file_block *b) {
+    struct json_object *holders = json_object_object_get(block, "holders");
+    char *below = ei_block_path("", b), *directory = NULL;
+    for (size_t i = 0; directory == NULL && i < json_object_array_length(holders); i++)
+        directory = ei_files_directory_here(json_object_array_get_idx(holders, i), below);
+    free(below);
+    return directory;
 }
 
 /* As far as a copy on this machine goes well; workers serve the rest. */

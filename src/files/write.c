@@ -2,15 +2,20 @@
  * files if enough of the others have signed that all is on their disks. */
 #include "base/hash.h"
 #include "base/mem.h"
+#include "files/disk.h"
 #include "files/files.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define FILES_MAX 2000
 #define BYTES_MAX (256u << 20) /* then the next files go to other workers */
+#define WIRE_EACH_BYTES                                                                            \
+    (256u << 20) /* a worker of this machine gets a piece, and may refuse it                       \
+                  */
 #define AGAIN_US INT64_C(30000000)
 #define PAUSE_US 100000
 
@@ -75,26 +80,61 @@ static int ask(struct ei_upload *u, const char *path, const char *body, struct j
     return rc;
 }
 
-/* To all that are left; `receipts` gets their answers. */
-static int send_all(struct ei_upload *u, const char *method, const char *path,
-                    const struct ei_buf *body, struct json_object *receipts, struct ei_error *e) {
-    struct json_object *workers = json_object_object_get(u->permit, "workers");
+static struct json_object *worker_left(const struct ei_upload *u, size_t i) {
+    return (u->dropped >> i & 1) == 0
+               ? json_object_array_get_idx(json_object_object_get(u->permit, "workers"), i)
+               : NULL;
+}
+
+static void drop(struct ei_upload *u, size_t i) {
+    (void)ei_wrap(&u->why, "%s", ei_files_text(worker_left(u, i), "name"));
+    u->dropped |= 1u << i;
+}
+
+/* Where a worker of this machine and account has begun the draft; NULL: the piece has to be sent.
+ * TLS costs more than the writing. */
+static char *draft_here(struct json_object *worker, const struct ei_file_block *b) {
+    struct stat st;
+    if (b == NULL || b->bytes % WIRE_EACH_BYTES == 0)
+        return NULL;
+    char *below = ei_draft_path("", b->id), *directory = ei_files_directory_here(worker, below);
+    free(below);
+    if (directory != NULL && stat(directory, &st) == 0 && st.st_uid == geteuid())
+        return directory;
+    free(directory);
+    return NULL;
+}
+
+/* To all that are left, which write and flush at the same time. With `b`, the body is its next
+ * piece; else `receipts` gets their answers. */
+static int send_all(struct ei_upload *u, const char *path, const struct ei_buf *body,
+                    const struct ei_file_block *b, struct json_object *receipts,
+                    struct ei_error *e) {
+    size_t count = json_object_array_length(json_object_object_get(u->permit, "workers"));
+    char **here = ei_calloc(count + 1, sizeof *here);
+    struct json_object *worker;
     int64_t left = 0;
-    for (size_t i = 0; i < json_object_array_length(workers); i++) {
-        struct json_object *worker = json_object_array_get_idx(workers, i);
+    for (size_t i = 0; i < count; i++)
+        if ((worker = worker_left(u, i)) != NULL && (here[i] = draft_here(worker, b)) == NULL &&
+            ei_files_send(u->files, ei_files_text(worker, "address"), b != NULL ? "PUT" : "POST",
+                          path, body->data, body->len, &u->why) != 0)
+            drop(u, i);
+    for (size_t i = 0; i < count; i++) {
         struct ei_buf answer = {0};
-        if ((u->dropped >> i & 1) != 0)
+        if ((worker = worker_left(u, i)) == NULL)
             continue;
-        if (ei_files_request(u->files, ei_files_text(worker, "address"), method, path, body->data,
-                             body->len, &answer, &u->why) != 0) {
-            (void)ei_wrap(&u->why, "%s", ei_files_text(worker, "name"));
-            u->dropped |= 1u << i;
-        } else if (left++, receipts != NULL && answer.len > 0) {
+        if ((b != NULL && here[i] != NULL
+                 ? ei_draft_append(here[i], b->id, b->bytes, body, &u->why)
+                 : ei_files_hear(u->files, ei_files_text(worker, "address"), &answer, &u->why)) !=
+            0)
+            drop(u, i);
+        else if (left++, receipts != NULL && answer.len > 0)
             json_object_object_add(receipts, ei_files_text(worker, "name"),
                                    json_object_new_string(answer.data));
-        }
         ei_buf_release(&answer);
+        free(here[i]);
     }
+    free(here);
     if (left >= ei_files_int(u->permit, "least"))
         return 0;
     return ei_fail(e, u->why.code == EI_NO_SPACE ? EI_NO_SPACE : EI_IO,
@@ -112,7 +152,7 @@ static int send_piece(struct ei_upload *u, struct ei_file_block *b, struct ei_er
     if (b->bytes == 0)
         b->id = strtoull(permit, NULL, 16) + u->blocks++;
     char *path = ei_asprintf("/v1/blocks/%016" PRIx64 "?at=%u&permit=%s", b->id, b->bytes, permit);
-    rc = send_all(u, "PUT", path, &u->piece, NULL, e);
+    rc = send_all(u, path, &u->piece, b, NULL, e);
     b->crc = ei_crc32c(b->crc, u->piece.data, u->piece.len);
     b->bytes += (uint32_t)u->piece.len;
     u->bytes += u->piece.len;
@@ -131,6 +171,7 @@ int ei_upload_add(struct ei_upload *u, struct json_object *change, ei_files_sour
     struct ei_buf names = {0};
     int64_t count = 0;
     int rc = 0;
+    ei_piece_reserve(&u->piece);
     for (bool more = true; rc == 0 && more;) {
         char name[EI_BLOCK_NAME];
         rc = ei_files_fill(&u->piece, EI_PIECE_BYTES, source, data, e);
@@ -161,7 +202,7 @@ int ei_upload_commit(struct ei_upload *u, struct ei_error *e) {
     if (u->names.len > 0) {
         struct json_object *receipts = json_object_new_object();
         char *path = ei_asprintf("/v1/blocks?permit=%s", ei_files_text(u->permit, "permit"));
-        rc = send_all(u, "POST", path, &u->names, receipts, e);
+        rc = send_all(u, path, &u->names, NULL, receipts, e);
         json_object_object_add(body, "receipts", receipts);
         json_object_object_add(body, "permit",
                                json_object_get(json_object_object_get(u->permit, "permit")));

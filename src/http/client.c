@@ -43,18 +43,19 @@ struct ei_http_client {
     bool is_type;        /* the header that is being read */
     SSL_CTX *ctx;        /* NULL: there is no TLS */
     SSL *ssl;
-    int fd;      /* -1 = not connected */
-    int status;  /* of the response that arrives */
-    bool sent;   /* the last request, maybe in part */
-    char *input; /* READ_BYTES */
+    int fd;         /* -1 = not connected */
+    int status;     /* of the response that arrives */
+    bool sent;      /* the last request, maybe in part */
+    bool head_only; /* ... was HEAD */
+    char *input;    /* READ_BYTES */
     uint64_t sealed_bytes;
 };
 
 /* One response as it arrives. */
 struct response {
     struct ei_http_client *client;
-    bool done, keep_alive, head_only;
-    int (*on_body)(void *data, const char *chunk, size_t n, struct ei_error *e);
+    bool done, keep_alive;
+    ei_http_sink on_body;
     void *data;
     struct ei_error *e;
     bool stopped; /* by on_body */
@@ -373,6 +374,14 @@ static int send_all(struct ei_http_client *c, const char *data, size_t n, struct
     return 0;
 }
 
+/* Or each record of TLS would be a packet, and wake the reader. */
+static int send_corked(struct ei_http_client *c, const char *data, size_t n, struct ei_error *e) {
+    (void)setsockopt(c->fd, IPPROTO_TCP, TCP_CORK, &(int){1}, sizeof(int));
+    int rc = send_all(c, data, n, e);
+    (void)setsockopt(c->fd, IPPROTO_TCP, TCP_CORK, &(int){0}, sizeof(int));
+    return rc;
+}
+
 static int send_chunks(struct ei_http_client *c, const struct ei_http_call *call,
                        struct ei_error *e) {
     enum { HEAD = 10, ROOM = 1 << 20 };
@@ -408,7 +417,7 @@ static int send_request(struct ei_http_client *c, const struct ei_http_call *cal
     OPENSSL_cleanse(out.data, out.len);
     ei_buf_release(&out);
     if (result == 0 && apart)
-        result = send_all(c, call->body, call->len, e);
+        result = send_corked(c, call->body, call->len, e);
     return result == 0 && call->source != NULL ? send_chunks(c, call, e) : result;
 }
 
@@ -441,7 +450,7 @@ static int on_header_value(http_parser *parser, const char *at, size_t n) {
 static int on_headers_complete(http_parser *parser) {
     const struct response *r = parser->data;
     r->client->status = (int)parser->status_code;
-    return r->head_only ? 1 : 0;
+    return r->client->head_only ? 1 : 0;
 }
 
 static int on_body(http_parser *parser, const char *at, size_t n) {
@@ -514,14 +523,8 @@ static bool is_stale(const struct ei_http_client *c) {
     return c->fd < 0 || poll(&p, 1, 0) != 0;
 }
 
-int ei_http_client_call(struct ei_http_client *c, const struct ei_http_call *call,
-                        struct ei_error *e) {
-    struct response r = {.client = c,
-                         .on_body = call->on_body,
-                         .data = call->data,
-                         .e = e,
-                         .heard = call->heard,
-                         .head_only = strcmp(call->method, "HEAD") == 0};
+static int begin_call(struct ei_http_client *c, const struct ei_http_call *call,
+                      struct ei_error *e) {
     c->type[0] = '\0';
     c->sent = false;
     if (is_stale(c)) {
@@ -530,28 +533,50 @@ int ei_http_client_call(struct ei_http_client *c, const struct ei_http_call *cal
             return -1;
     }
     c->sent = true;
-    int status = send_request(c, call, e);
-    if (status == 0)
-        status = read_response(c, &r, e);
+    c->head_only = strcmp(call->method, "HEAD") == 0;
+    if (send_request(c, call, e) == 0)
+        return 0;
+    disconnect(c);
+    return -1;
+}
+
+static int end_call(struct ei_http_client *c, const struct ei_http_call *call, struct ei_error *e) {
+    struct response r = {
+        .client = c, .on_body = call->on_body, .data = call->data, .e = e, .heard = call->heard};
+    int status = read_response(c, &r, e);
     if (status < 0 || !r.keep_alive)
         disconnect(c);
     return status;
 }
 
-int ei_http_client_request(struct ei_http_client *c, const char *method, const char *path,
-                           const char *content_type, const void *body, size_t len,
-                           int (*on_chunk)(void *data, const char *chunk, size_t n,
-                                           struct ei_error *e),
-                           void *data, struct ei_error *e) {
+int ei_http_client_call(struct ei_http_client *c, const struct ei_http_call *call,
+                        struct ei_error *e) {
+    return begin_call(c, call, e) == 0 ? end_call(c, call, e) : -1;
+}
+
+int ei_http_client_send(struct ei_http_client *c, const char *method, const char *path,
+                        const char *content_type, const void *body, size_t len,
+                        struct ei_error *e) {
     struct ei_buf headers = {0};
     ei_buf_printf(&headers, "Host: %s\r\n", c->socket_path != NULL ? "localhost" : c->address);
     if (content_type != NULL)
         ei_buf_printf(&headers, "Content-Type: %s\r\n", content_type);
-    const struct ei_http_call call = {
-        method, path, headers.data, body, len, .on_body = on_chunk, .data = data};
-    int status = ei_http_client_call(c, &call, e);
+    int rc = begin_call(c, &(struct ei_http_call){method, path, headers.data, body, len}, e);
     ei_buf_release(&headers);
-    return status;
+    return rc;
+}
+
+int ei_http_client_hear(struct ei_http_client *c, ei_http_sink on_chunk, void *data,
+                        struct ei_error *e) {
+    return end_call(c, &(struct ei_http_call){.on_body = on_chunk, .data = data}, e);
+}
+
+int ei_http_client_request(struct ei_http_client *c, const char *method, const char *path,
+                           const char *content_type, const void *body, size_t len,
+                           ei_http_sink on_chunk, void *data, struct ei_error *e) {
+    return ei_http_client_send(c, method, path, content_type, body, len, e) == 0
+               ? ei_http_client_hear(c, on_chunk, data, e)
+               : -1;
 }
 
 /* ---- is it still there? ---- */

@@ -150,13 +150,18 @@ struct ei_http_target {
 /* Connects with TLS. EI_UNREACHABLE if nobody answers. */
 int ei_http_client_open(struct ei_http_client **out, const struct ei_http_target *t,
                         struct ei_error *e);
+typedef int (*ei_http_sink)(void *data, const char *chunk, size_t n, struct ei_error *e);
 /* One request. `on_body` gets the response's body as it comes and may return -1 (with *e filled) to
  * stop. Returns the status, or -1 and *e. The connection is reused for the next call. */
 int ei_http_client_request(struct ei_http_client *c, const char *method, const char *path,
                            const char *content_type, const void *body, size_t len,
-                           int (*on_body)(void *data, const char *chunk, size_t n,
-                                          struct ei_error *e),
-                           void *data, struct ei_error *e);
+                           ei_http_sink on_body, void *data, struct ei_error *e);
+/* Its two halves, so that several servers work at once. After a send that went well comes a hear.
+ */
+int ei_http_client_send(struct ei_http_client *c, const char *method, const char *path,
+                        const char *content_type, const void *body, size_t len, struct ei_error *e);
+int ei_http_client_hear(struct ei_http_client *c, ei_http_sink on_body, void *data,
+                        struct ei_error *e);
 /* The same with all that servers of others want. Any member but the first two may be NULL. */
 struct ei_http_call {
     const char *method, *path;
@@ -167,7 +172,7 @@ struct ei_http_call {
                       struct ei_error *e); /* instead, to its 0 */
     void *source_data;
     struct ei_buf *heard; /* gets "\nname:value" of each header, the name in lower case */
-    int (*on_body)(void *data, const char *chunk, size_t n, struct ei_error *e);
+    ei_http_sink on_body;
     void *data;
 };
 int ei_http_client_call(struct ei_http_client *c, const struct ei_http_call *call,

@@ -3,9 +3,7 @@
 #include "http/rest.h"
 #include "worker/blocks.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define SERVING_MAX 256
 #define PERMIT_HERE_MS (2 * EI_PERMIT_MS) /* clocks differ; the master that commits is strict */
@@ -24,26 +22,14 @@ struct serving {
     int rc;
 };
 
-static int write_piece(struct serving *s) {
-    int fd = ei_disks_draft(s->b->w->disks, s->block.id, s->at == 0, &s->error);
-    if (fd < 0)
-        return -1;
-    int rc = lseek(fd, 0, SEEK_END) == (off_t)s->at
-                 ? ei_write_all(fd, s->data.data, s->data.len, &s->error)
-                 : ei_fail(&s->error, EI_USAGE, "pieces of a block come one after the other");
-    if (s->data.len == EI_PIECE_BYTES) /* or the flush at its end takes seconds */
-        (void)sync_file_range(fd, (off_t)s->at, EI_PIECE_BYTES, SYNC_FILE_RANGE_WRITE);
-    (void)close(fd);
-    return rc;
-}
-
 static void work(uv_work_t *w) {
     struct serving *s = w->data;
     s->rc = s->kind == READ
                 ? ei_block_read(ei_disks_find(s->b->w->disks, &s->block), &s->block,
                                 (uint32_t)s->at, (uint32_t)s->bytes, &s->data, &s->error)
-            : s->kind == WRITE ? write_piece(s)
-                               : ei_disks_seal(s->b->w->disks, s->blocks, s->count, &s->error);
+            : s->kind == WRITE
+                ? ei_disks_append(s->b->w->disks, s->block.id, (uint32_t)s->at, &s->data, &s->error)
+                : ei_disks_seal(s->b->w->disks, s->blocks, s->count, &s->error);
 }
 
 static void end(struct serving *s) {

@@ -333,6 +333,15 @@ class Cluster:
                 f.write(f"{hashlib.sha256(tokens[name].encode()).hexdigest()} {access} {name}\n")
         return tokens
 
+    def person(self, name):
+        """(environment of her commands, token) of one who may submit."""
+        token = self.add_tokens({name: "submit"})[name]
+        env = {"EIDER_DATA_DIR": temporary()}
+        with open(os.path.join(env["EIDER_DATA_DIR"], "client.json"), "w", encoding="utf-8") as f:
+            json.dump(dict(self.client, token=token), f)
+        wait_until(lambda: self.cli("sql", "SELECT 1", env=env).returncode == 0, 20, "the token counts")
+        return env, token
+
     # ---- doing harm ----
     def kill(self, role, index=0, sig=signal.SIGKILL):
         pid = self.pids(role)[index]

@@ -135,13 +135,34 @@ def test_sql_reads_it():
     assert refused("sql", "FROM 'hdfs:///none.csv'", code=4) == "eider: no file matches hdfs:///none.csv"
 
 
+def test_large_files_by_the_disk_and_by_the_wire():
+    """Who runs the workers writes into their drafts; others send every piece."""
+    data = os.urandom(MB + 7) * 75
+    path = made(temporary() + "/large", data)
+    for name, env in (("/large", None), ("/user/bert/large", CLUSTER.person("bert")[0])):
+        fs("-put", path, name, env=env)
+        assert content(name) == data and len(copies(blocks(name)[0]["name"])) == 3
+    ok("store", "check")
+    assert sum(w["bad"] for w in report()["workers"]) == 0
+    assert glob.glob(f"{CLUSTER.directory}/worker-*/blocks/*/new/*") == []
+    fs("-rm", "-skipTrash", "/large", "/user/bert/large")
+
+
+def test_a_block_that_is_not_what_its_name_says_is_not_sealed():
+    permit = CLUSTER.rest("POST", "/v1/store/permit", {"copies": 1})[1]
+    address, first = permit["workers"][0]["address"], permit["permit"][:16]
+    whole = b"\0" * (4 * MB)
+    fs("-put", made(temporary() + "/zeros", whole), "/zeros")
+    size_and_sum = blocks("/zeros")[0]["name"][16:]
+    for piece, sealed in ((whole[1:] + b"1", False), (whole, True)):
+        assert CLUSTER.rest("PUT", f"/v1/blocks/{first}?at=0&permit={permit['permit']}", piece, address=address)[0] == 200
+        status = CLUSTER.rest("POST", f"/v1/blocks?permit={permit['permit']}", f"{first}{size_and_sum}\n".encode(),
+                              address=address)[0]
+        assert (status == 200) == sealed
+
+
 def test_people_have_their_own_rights():
-    anna = {"EIDER_DATA_DIR": temporary() + "/anna"}
-    token = hashlib.sha256(b"anna").hexdigest()
-    with open(CLUSTER.directory + "/tokens", "a", encoding="utf-8") as f:
-        f.write(f"{hashlib.sha256(token.encode()).hexdigest()} submit anna\n")
-    made(anna["EIDER_DATA_DIR"] + "/client.json", json.dumps(dict(CLUSTER.client, token=token)).encode())
-    wait_until(lambda: CLUSTER.cli("sql", "SELECT 1", env=anna).returncode == 0, 20, "her token counts")
+    anna, token = CLUSTER.person("anna")
     fs("-put", "-", "mine.csv", stdin="n\n7\n", env=anna)
     assert fs("-stat", "%u", "/user/anna/mine.csv") == "anna\n"
     assert ok("sql", "-o", "csv", "FROM 'hdfs:///user/anna/mine.csv'", env=anna) == "n\n7\n"

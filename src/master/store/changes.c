@@ -117,7 +117,8 @@ void ei_rest_store_permit(struct ei_http_request *r, void *data) {
     struct ei_error e;
     struct ei_holders chosen = {0};
     struct ei_buf groups = {0};
-    if (!ei_store_asker(m, r, &(struct ei_names_user){0}, &groups))
+    struct ei_names_user who;
+    if (!ei_store_asker(m, r, &who, &groups))
         return;
     ei_buf_release(&groups);
     struct json_object *body = ei_rest_body(r, &e);
@@ -139,12 +140,8 @@ void ei_rest_store_permit(struct ei_http_request *r, void *data) {
     ei_json_text(&j, "permit", permit);
     ei_json_uint(&j, "least", least_copies(m, (unsigned)copies));
     ei_json_open(&j, "workers", '[');
-    for (size_t i = 0; i < chosen.count; i++) {
-        ei_json_open(&j, NULL, '{');
-        ei_json_text(&j, "name", m->store->nodes[chosen.nodes[i]].name);
-        ei_json_text(&j, "address", m->store->nodes[chosen.nodes[i]].peer->address);
-        ei_json_close(&j, '}');
-    }
+    for (size_t i = 0; i < chosen.count; i++)
+        ei_store_json_node(&j, &m->store->nodes[chosen.nodes[i]], &who);
     ei_json_close(&j, ']');
     ei_json_close(&j, '}');
     ei_rest_json(r, &j);

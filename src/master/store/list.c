@@ -20,6 +20,18 @@ struct listing {
     struct ei_buf last;
 };
 
+void ei_store_json_node(struct ei_json *j, const struct ei_store_node *n,
+                        const struct ei_names_user *who) {
+    ei_json_open(j, NULL, '{');
+    ei_json_text(j, "name", n->name);
+    ei_json_text(j, "address", n->peer->address);
+    if (who->super) {
+        ei_json_text(j, "host_id", n->peer->host_id);
+        ei_json_text(j, "directory", n->directory);
+    }
+    ei_json_close(j, '}');
+}
+
 static int put_blocks(struct listing *l, const struct ei_name *file, struct ei_error *e) {
     struct ei_json *j = &l->json;
     struct ei_buf all = {0};
@@ -44,18 +56,10 @@ static int put_blocks(struct listing *l, const struct ei_name *file, struct ei_e
         ei_json_text(j, "name", name);
         ei_json_text(j, "signature", signature);
         ei_json_open(j, "holders", '[');
-        for (size_t k = 0; k < holders.count; k++) {
-            const struct ei_store_node *n =
-                &l->m->store->nodes[holders.nodes[(k + file->blocks[i].crc) % holders.count]];
-            ei_json_open(j, NULL, '{');
-            ei_json_text(j, "name", n->name);
-            ei_json_text(j, "address", n->peer->address);
-            if (l->who.super) {
-                ei_json_text(j, "host_id", n->peer->host_id);
-                ei_json_text(j, "directory", n->directory);
-            }
-            ei_json_close(j, '}');
-        }
+        for (size_t k = 0; k < holders.count; k++)
+            ei_store_json_node(
+                j, &l->m->store->nodes[holders.nodes[(k + file->blocks[i].crc) % holders.count]],
+                &l->who);
         ei_json_close(j, ']');
         ei_json_close(j, '}');
         l->count++;

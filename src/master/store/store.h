@@ -49,6 +49,9 @@ int ei_store_no_body(struct ei_http_request *r, struct ei_error *e); /* but {} *
  * It borrows from the buffer. False: the request is refused. */
 bool ei_store_asker(const struct ei_master *m, struct ei_http_request *r, struct ei_names_user *who,
                     struct ei_buf *groups);
+/* Where a worker is reached; a superuser also learns where its blocks lie. */
+void ei_store_json_node(struct ei_json *j, const struct ei_store_node *n,
+                        const struct ei_names_user *who);
 
 /* places.c */
 void ei_store_tell(struct ei_master *m, const struct ei_peer *p,
