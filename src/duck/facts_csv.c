@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#define MIXED_ENDS "its lines do not all end in the same way"
 #define SNIFFED_FILES_MAX 64
 #define DUCKDB_LOOKS_BYTES (64u << 20) /* it looks at some 20 MB a second */
 
@@ -50,6 +51,13 @@ static const char *const SPLIT_OPTIONS[] = {"all_varchar",
                                             "timestamp_format",
                                             "types",
                                             NULL};
+
+/* The same where nothing is sniffed: a line may then have any number of fields. */
+static const char *const TOLD_OPTIONS[] = {
+    "auto_detect", "columns",           "delim",         "escape",
+    "header",      "hive_partitioning", "ignore_errors", "null_padding",
+    "nullstr",     "parallel",          "quote",         "strict_mode",
+    NULL};
 
 /* Walks over "a=1, b='x,y', c={'d': 'e'}": *at is the start of an option; returns its length. */
 static size_t option_length(const char *at) {
@@ -507,6 +515,30 @@ static void drop_blank_files(struct ei_facts *f) {
     ei_facts_fill_whole(f);
 }
 
+static bool is_told(const struct ei_facts *f) {
+    const char *auto_detect = ei_facts_option(f, "auto_detect");
+    return auto_detect != NULL && !is_on(auto_detect) && ei_facts_option(f, "columns") != NULL &&
+           ei_facts_other_option(f, TOLD_OPTIONS) == NULL;
+}
+
+/* 0: it is not one character. */
+static char told_char(const struct ei_facts *f, const char *option, char usual) {
+    const char *sql = ei_facts_option(f, option);
+    return sql == NULL ? usual : strlen(sql) == 3 ? sql[1] : '\0';
+}
+
+/* The user's options, in the place of what was sniffed. */
+static void take_told(const struct ei_facts *f, struct seen *s) {
+    struct ei_csv_sniffed *first = &s->sniffed[0];
+    first->dialect = (struct ei_csv_dialect){
+        .delimiter = told_char(f, "delim", ','), .quote = '"', .double_quote = true};
+    free(first->options);
+    first->options = ei_strdup(f->user_options.data + strlen(", "));
+    bool usual = told_char(f, "quote", '"') == '"' && told_char(f, "escape", '"') == '"' &&
+                 strchr("\"\r\n", first->dialect.delimiter) == NULL;
+    s->uncut = usual ? NULL : "its quotes or its delimiter are unusual";
+}
+
 /* What tasks are told, if it can be divided; else s->uncut is set. */
 static void write_options(struct ei_facts *f, struct seen *s) {
     if (s->uncut != NULL)
@@ -542,6 +574,8 @@ static int cut_file(struct ei_facts *f, size_t file, const struct ei_csv_dialect
     if (rc == 0) {
         if (dialect->quote == 0 && memchr(map.data, '"', size) != NULL)
             *reason = "quotes appear only behind the lines that DuckDB looked at";
+        else if (is_told(f) && !ei_csv_ends_alike(map.data, size))
+            *reason = MIXED_ENDS;
         else
             *reason = ei_csv_cut(dialect, map.data, size, positions, n, cuts);
         rc = ei_facts_unmap(&map, e);
@@ -571,10 +605,12 @@ static int split_files(struct ei_facts *f, const struct ei_csv_dialect *dialect,
 /* Tasks read all of it, or parts; sets s->uncut if it cannot be divided. */
 static int divide(struct ei_facts *f, struct seen *s, struct ei_error *e) {
     const char *auto_detect = ei_facts_option(f, "auto_detect");
-    if (auto_detect != NULL && strcmp(auto_detect, "true") != 0)
+    if (is_told(f))
+        take_told(f, s);
+    else if (auto_detect != NULL && strcmp(auto_detect, "true") != 0)
         s->uncut = "auto_detect is off";
     if (s->uncut == NULL && f->mixed_ends)
-        s->uncut = "its lines do not all end in the same way";
+        s->uncut = MIXED_ENDS;
     if (s->uncut == NULL && f->wide)
         s->uncut = "it is not UTF-8";
     write_options(f, s);
@@ -627,7 +663,8 @@ int ei_facts_csv(struct ei_facts *f, struct ei_error *e) {
         ei_facts_estimate_rows(f);
         const char *skip = ei_facts_option(f, "skip");
         bool skips = skip != NULL && strcmp(skip, "0") != 0;
-        if ((ei_facts_other_option(f, SPLIT_OPTIONS) != NULL || skips) && !f->trimmed)
+        if ((ei_facts_other_option(f, SPLIT_OPTIONS) != NULL || skips) && !f->trimmed &&
+            !is_told(f))
             ei_facts_whole(f, "read_csv", NULL);
         else
             rc = divide(f, &seen, e);

@@ -211,13 +211,23 @@ static void count_table(const struct bound_table *b, Eider__V1__TaskStats *stats
     stats->malformed_lines += counts.malformed_lines;
 }
 
+static int bind_number(struct task *t, struct ei_error *e) {
+    if (strstr(t->m->spec->sql, EI_TASK_FUNCTION) == NULL)
+        return 0;
+    char *sql = ei_asprintf("CREATE TEMP MACRO " EI_TASK_FUNCTION "() AS CAST(%u AS BIGINT)",
+                            t->m->id->task);
+    int rc = ei_duck_run(t->connection, sql, e);
+    free(sql);
+    return rc;
+}
+
 static int bind_inputs(struct task *t, struct ei_error *e) {
     const Eider__V1__StageSpec *spec = t->m->spec;
     for (size_t i = 0; i < spec->n_settings; i++) {
         if (ei_duck_run(t->connection, spec->settings[i], e) != 0)
             return -1;
     }
-    if (bind_tables(t, e) != 0)
+    if (bind_number(t, e) != 0 || bind_tables(t, e) != 0)
         return -1;
     for (size_t i = 0; i < spec->n_exchanges; i++) {
         if (stopped(t, e) || bind_exchange(t, spec->exchanges[i], &t->exchanges[i], e) != 0)

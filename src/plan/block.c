@@ -63,7 +63,7 @@ static void set_flags(struct ei_plan_ctx *ctx, struct ei_plan_block *b) {
 static int plan_shape(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_frag *out) {
     if (b->has_aggregate)
         return ei_plan_aggregate(ctx, b, out);
-    if (b->has_window)
+    if (b->has_window && !ei_plan_number_in_place(b->node))
         return ei_plan_window(ctx, b, out);
     ei_plan_frag_like(out, &b->base);
     out->tree = b->node;

@@ -145,6 +145,7 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
                         .seen = json_object_new_object(),
                         .split_input = f->spread == EI_PLAN_SPLIT ? f->split_input : NULL,
                         .spec = spec};
+    bool fixed = ei_plan_has_numbers(tree);
     ei_tree_walk(tree, collect_input, &c);
     json_object_put(c.seen);
     for (size_t i = 0; f->spread == EI_PLAN_HASH && i < spec->n_exchanges; i++) {
@@ -153,7 +154,7 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
         const Eider__V1__StageSpec *from = ctx->stages[x->stage]->spec;
         if (from->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH)
             continue;
-        x->divisible = ei_plan_divisible(ctx, f, x->name);
+        x->divisible = !fixed && ei_plan_divisible(ctx, f, x->name);
         x->n_key_columns = from->n_key_columns;
         x->key_columns = ei_calloc(from->n_key_columns, sizeof *x->key_columns);
         memcpy(x->key_columns, from->key_columns, from->n_key_columns * sizeof *x->key_columns);
@@ -161,7 +162,7 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
     for (size_t i = 0; f->spread == EI_PLAN_SPLIT && i < spec->n_exchanges; i++)
         spec->exchanges[i]->whole = ctx->stages[spec->exchanges[i]->stage]->spec->output ==
                                     EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH;
-    if (f->spread == EI_PLAN_SPLIT)
+    if (f->spread == EI_PLAN_SPLIT && !fixed)
         ei_plan_merge_splits(ctx, spec);
     if (f->spread == EI_PLAN_SPLIT)
         spec->tasks = (uint32_t)spec->n_splits;
@@ -169,7 +170,7 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
         spec->tasks = f->spread == EI_PLAN_HASH ? f->partitions : 1;
     EI_ASSERT(spec->tasks > 0);
     uint64_t rows = ctx->env->partition_rows;
-    if (f->spread == EI_PLAN_HASH)
+    if (f->spread == EI_PLAN_HASH && !fixed)
         spec->divide_bytes = rows == 0 ? DIVIDE_BYTES : rows * DIVIDE_ROW_BYTES;
     if (f->spread == EI_PLAN_HASH && rows == 0)
         spec->coalesce_bytes = COALESCE_BYTES;
@@ -196,7 +197,9 @@ int ei_plan_close(struct ei_plan_ctx *ctx, const struct ei_plan_frag *f,
     if (ctx->stage_count == EI_JOB_STAGES_MAX)
         return ei_plan_whole(ctx, "it would need more than %d stages", EI_JOB_STAGES_MAX);
     struct ei_plan_schema schema;
-    int status = ei_plan_describe(ctx, f->tree, &schema);
+    int status = ei_plan_check_numbers(ctx, f->tree);
+    if (status == EI_PLAN_OK)
+        status = ei_plan_describe(ctx, f->tree, &schema);
     if (status != EI_PLAN_OK)
         return status;
     struct json_object *tree = f->tree;

@@ -115,6 +115,12 @@ void ei_plan_set_column(Eider__V1__Column *c, const char *name, const char *type
 int ei_plan_close(struct ei_plan_ctx *ctx, const struct ei_plan_frag *f,
                   Eider__V1__Distribution distribution, const uint32_t *keys, size_t key_count,
                   uint32_t partitions, const char **name);
+/* ---- numbered.c ---- */
+/* Does this block number its rows in each task? Then it is made to. */
+bool ei_plan_number_in_place(struct json_object *node);
+bool ei_plan_has_numbers(struct json_object *tree); /* such a block is in it */
+int ei_plan_check_numbers(struct ei_plan_ctx *ctx, struct json_object *tree); /* of a stage */
+
 /* ---- same.c ---- */
 /* Of stages that do the same work all but one are taken out; those that read them read that one. */
 void ei_plan_merge_same(Eider__V1__JobSpec *job);

@@ -3,6 +3,7 @@
 #include "spark/functions.h"
 #include "spark/number.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -100,26 +101,42 @@ static int rest(struct ei_spark_reader *r, const struct ei_spark_function *f,
     return 0;
 }
 
-/* rand(seed) and others: on a range() the numbers are Spark's, for each row by its place. Elsewhere
- * that depends on how Spark would have cut the data; then they are any numbers, and volatile. */
+/* The step that is read numbers its rows then, and tries again (steps.c). */
+static int lack_place(struct ei_spark_reader *r, const char *name) {
+    r->lacks_place = true;
+    return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
+                         "%s() in this place: make it a column first", name);
+}
+
+/* rand(seed) and others: Spark's numbers for each row by its part and its place there. Where rows
+ * cannot be numbered they are any numbers, and volatile. */
 static int random_number(struct ei_spark_reader *r, const struct ei_spark_function *f,
                          struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
-    const char *seed = count > 0 ? args[count - 1].constant : "0";
-    bool normal = strcmp(f->name, "randn") == 0;
-    if (strcmp(f->name, "randstr") == 0) {
-        if (r->place == NULL)
-            return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
-                                 "randstr() of other rows than those of range()");
+    const char *seed = count > 0
+                           ? args[count - 1].constant
+                           : ei_spark_text(r, "%" PRIu64, r->ask->chance + (r->next_id++ << 32));
+    bool normal = strcmp(f->name, "randn") == 0, text = strcmp(f->name, "randstr") == 0;
+    if (r->place == NULL && (r->may_number || text))
+        return lack_place(r, f->name);
+    if (text) {
         out->sql =
             ei_spark_text(r, "eider_randstr(%s, %s, %s, %s)", seed, r->part, r->place, args[0].sql);
         return 0;
     }
-    const char *any =
-        normal ? "sqrt(-2 * ln(1 - random())) * cos(2 * pi() * random())" : "random()";
+    /* Sorted rows are numbered as they came: their key may have had this seed. */
     const char *sql = r->place == NULL
-                          ? any
-                          : ei_spark_text(r, "eider_%s(%s, %s, %s)", normal ? "randn" : "rand",
-                                          seed, r->part, r->place);
+                          ? "random()"
+                          : ei_spark_text(r, "eider_rand(%s, %s%s, %s)", seed, r->part,
+                                          r->order != NULL ? " + (1 << 28)" : "", r->place);
+    if (normal && r->place != NULL && !r->numbered) {
+        sql = ei_spark_text(r, "eider_randn(%s, %s, %s)", seed, r->part, r->place);
+    } else if (normal) { /* Spark's way cannot begin in the middle of many rows */
+        const char *other =
+            r->place == NULL
+                ? sql
+                : ei_spark_text(r, "eider_rand(%s, %s + (1 << 29), %s)", seed, r->part, r->place);
+        sql = ei_spark_text(r, "(sqrt(-2 * ln(1 - %s)) * cos(2 * pi() * %s))", sql, other);
+    }
     out->sql = sql;
     if (strcmp(f->name, "uniform") == 0) {
         out->type = ei_spark_common(r, &args[0], &args[1]);
@@ -133,7 +150,8 @@ static int random_number(struct ei_spark_reader *r, const struct ei_spark_functi
 
 static int place_of_row(struct ei_spark_reader *r, const struct ei_spark_function *f,
                         struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
-    if (r->place == NULL && f->name[0] == 'm') { /* as of one partition */
+    if (f->name[0] == 'm' &&
+        (r->order != NULL || (r->place == NULL && !r->may_number))) { /* as of one partition */
         out->sql =
             ei_spark_text(r, "(row_number() OVER (%s) - 1)", r->order != NULL ? r->order : "");
         out->window = out->generates = true;
@@ -141,9 +159,7 @@ static int place_of_row(struct ei_spark_reader *r, const struct ei_spark_functio
         return 0;
     }
     if (r->place == NULL)
-        return ei_spark_fail(
-            r->f, EI_SPARK_FAIL_UNSUPPORTED,
-            "%s() of other rows than those of range(): Eider has no such partitions", f->name);
+        return lack_place(r, f->name);
     out->sql = f->name[0] == 's'
                    ? ei_spark_text(r, "CAST(%s AS INTEGER)", r->part)
                    : ei_spark_text(r, "CAST(%s * 8589934592 + %s AS BIGINT)", r->part, r->place);

@@ -36,6 +36,7 @@ struct ei_spark_relation {
     const struct ei_spark_relation *open; /* before select() became a subquery, or NULL */
     const char *from, *where, *group;     /* or NULL */
     const char *part, *place;             /* of a row of range(), for rand(); or NULL */
+    bool numbered;                        /* ... or of any row, for the step that is read */
     bool named;                           /* columns come out with Spark's names */
     bool grouped, distinct, generates;    /* generates: a column makes rows */
     struct ei_spark_order *orders;
@@ -81,8 +82,10 @@ struct ei_spark_reader {
     struct ei_map passed;         /* plan id << 32 | column id: it passed through */
     const struct ei_spark_variable *variables; /* of the lambda functions around */
     const char *keys;                          /* of the groups around, or NULL */
-    const char *part, *place;                  /* of the row in a range(), as SQL; or NULL */
-    const char *order; /* " ORDER BY ..." of the rows that functions see, or NULL */
+    const char *part, *place;                  /* of the row, as SQL; or NULL */
+    bool numbered;                             /* as of the relation that functions see */
+    bool may_number, lacks_place; /* the step can give its rows those; a function wants them */
+    const char *order;            /* " ORDER BY ..." of the rows that functions see, or NULL */
 };
 
 struct ei_spark_value { /* an expression */

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define WALK_MAX 50000 /* steps that cost as much as a leap */
+
 static uint64_t step(uint64_t s) {
     s ^= s << 21;
     s ^= s >> 35;
@@ -61,8 +63,13 @@ static uint64_t *at_row(const struct ei_native_value *args, uint64_t each,
                         struct ei_native_result *out) {
     uint64_t seed = (uint64_t)args[0].whole + (uint64_t)args[1].whole,
              place = (uint64_t)args[2].whole;
-    if (out->memory[1] != place + 1 || out->memory[2] != seed)
+    uint64_t next = out->memory[1] - 1;
+    if (out->memory[1] == 0 || out->memory[2] != seed || place < next ||
+        (place - next) * each > WALK_MAX)
         out->memory[0] = leap(begin(seed), each * place);
+    else /* rows that a filter or a CASE has left out */
+        for (uint64_t i = (place - next) * each; i > 0; i--)
+            out->memory[0] = step(out->memory[0]);
     out->memory[1] = place + 2;
     out->memory[2] = seed;
     return out->memory;
@@ -130,9 +137,15 @@ static int normal(const struct ei_native_value *args, size_t count, struct ei_na
     return 0;
 }
 
+/* See plan/numbered.c. */
+static int zero(const struct ei_native_value *args, size_t count, struct ei_native_result *out,
+                struct ei_native_error *e) {
+    out->whole = 0;
+    return 0;
+}
+
 const struct ei_native EI_NATIVES_RANDOM[] = {
-    {"eider_rand", "d:lll", uniform, NULL, false},
-    {"eider_randn", "d:lll", normal, NULL, false},
-    {"eider_randstr", "s:llll", text, NULL, false},
-    {0},
+    {"eider_part", "l:", zero, NULL, false},        {"eider_task", "l:", zero, NULL, false},
+    {"eider_rand", "d:lll", uniform, NULL, false},  {"eider_randn", "d:lll", normal, NULL, false},
+    {"eider_randstr", "s:llll", text, NULL, false}, {0},
 };

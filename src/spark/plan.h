@@ -60,8 +60,9 @@ struct ei_spark_ask {
     const struct ei_spark_view *views;
     const struct ei_spark_cache *caches;
     const struct ei_spark_model *models;
-    bool wide;   /* decimals are computed with all of Spark's digits: 18 were too few */
-    bool ragged; /* a csv file has turned out to have lines of another length */
+    uint64_t chance; /* below 2^62, another in each request: for rand() without a seed */
+    bool wide;       /* decimals are computed with all of Spark's digits: 18 were too few */
+    bool ragged;     /* a csv file has turned out to have lines of another length */
     /* Is there a folder of this name? */
     bool (*folder)(void *data, const char *path);
     /* The columns that folders key=value in it make. */

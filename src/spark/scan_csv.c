@@ -11,7 +11,7 @@
 
 /* ---- lines with fewer or more fields than the first ---- */
 
-/* DuckDB cannot tell the columns of such a file, so they are named. One task reads it. */
+/* DuckDB cannot tell the columns of such a file, so they are named. */
 static char *lenient(struct ei_spark_reader *r, const struct ei_scan *s, const char *call,
                      const char *const *names, size_t count, bool all_lines) {
     struct ei_buf b = {0};

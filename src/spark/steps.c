@@ -665,6 +665,44 @@ static const struct {
     {EI_SQL_LATERAL, true, lateral},
 };
 
+/* Each task numbers the rows that it has (plan/numbered.c). */
+static void number_rows(struct ei_spark_reader *r, struct ei_spark_relation *rel) {
+    if (rel->grouped || rel->limited || rel->distinct)
+        ei_spark_wrap(r, rel);
+    size_t n = rel->hidden_count;
+    struct ei_spark_column *hidden = ei_arena_calloc(r->a, n + 2, sizeof *hidden);
+    if (n > 0)
+        memcpy(hidden, rel->hidden, n * sizeof *hidden);
+    hidden[n] = (struct ei_spark_column){.id = r->next_id++, .sql = "eider_part()"};
+    hidden[n + 1] =
+        (struct ei_spark_column){.id = r->next_id++, .sql = "(row_number() OVER () - 1)"};
+    rel->hidden = hidden;
+    rel->hidden_count = n + 2;
+    wrap_with_hidden(r, rel);
+    rel->hidden_count -= 2;
+    rel->part = rel->hidden[rel->hidden_count].sql;
+    rel->place = rel->hidden[rel->hidden_count + 1].sql;
+    rel->numbered = true;
+}
+
+static int take_step(struct ei_spark_reader *r, size_t i, struct ei_pb m,
+                     struct ei_spark_relation *out) {
+    uint32_t kind = STEPS[i].kind;
+    bool outer = r->may_number;
+    r->may_number = kind == PROJECT || kind == FILTER || kind == SORT || kind == WITH_COLUMNS;
+    int rc = STEPS[i].fn(r, m, out);
+    if (rc != 0 && r->lacks_place && r->may_number) {
+        r->may_number = false;
+        number_rows(r, out);
+        rc = STEPS[i].fn(r, m, out);
+        out->part = out->place = NULL;
+        out->numbered = false;
+    }
+    r->lacks_place = false;
+    r->may_number = outer;
+    return rc;
+}
+
 int ei_spark_step(struct ei_spark_reader *r, uint32_t kind, struct ei_pb m,
                   struct ei_spark_relation *out) {
     size_t i = 0;
@@ -684,11 +722,11 @@ int ei_spark_step(struct ei_spark_reader *r, uint32_t kind, struct ei_pb m,
     const struct ei_spark_relation *open = out->open;
     out->open = NULL;
     out->seeks_hidden = kind == FILTER || kind == SORT;
-    int rc = STEPS[i].fn(r, m, out);
+    int rc = take_step(r, i, m, out);
     if (rc == 0 || !out->seeks_hidden || open == NULL || r->f->condition != EI_SPARK_FAIL_COLUMN)
         return rc;
     *out = *open; /* it names a column that the subquery left out */
     wrap_with_hidden(r, out);
     out->seeks_hidden = true;
-    return STEPS[i].fn(r, m, out);
+    return take_step(r, i, m, out);
 }

@@ -455,7 +455,9 @@ static int call(struct ei_spark_reader *r, const struct ei_spark_relation *rel, 
         r->order = order_of(r, rel);
         r->limited = rel->limited || (rel->grouped && rel->order_count > 0);
         r->of_files = rel->of_files && !rel->grouped;
-        bool placed = rel->where == NULL && !rel->grouped && !rel->limited && rel->order_count == 0;
+        bool placed = rel->numbered || (rel->where == NULL && !rel->grouped && !rel->limited &&
+                                        rel->order_count == 0);
+        r->numbered = rel->numbered;
         r->part = placed ? rel->part : NULL;
         r->place = placed ? rel->place : NULL;
         rc = ei_spark_python_call(r, name, a.of, a.count, out);

@@ -27,7 +27,6 @@ static int partition(struct ei_spark_reader *r, const struct ei_spark_relation *
 static int order(struct ei_spark_reader *r, const struct ei_spark_relation *rel, struct ei_pb m,
                  struct ei_buf *sql, struct ei_buf *name, bool *nested) {
     struct ei_pb_field f;
-    const struct ei_pb call = ei_pb_message(m, 1);
     for (size_t n = 0; ei_pb_next(&m, &f);) {
         struct ei_spark_value v;
         if (f.number != 3)
@@ -36,16 +35,10 @@ static int order(struct ei_spark_reader *r, const struct ei_spark_relation *rel,
             return -1;
         *nested |= v.heavy || v.nested;
         const char *how = ei_spark_order_words(f.body), *word = n++ == 0 ? "ORDER BY " : ", ";
-        /* Numbering by monotonically_increasing_id() is numbering rows as they come. */
-        const char *function = ei_spark_string(r, ei_pb_message(ei_pb_message(call, 3), 1));
-        bool as_they_come =
-            sql->len == 0 && how[1] == 'A' && strcasecmp(function, "row_number") == 0 &&
-            strcmp(v.sql, "(row_number() OVER () - 1)") == 0 && !ei_pb_find(m, 3, &f);
-        if (v.window && !as_they_come)
+        if (v.window)
             return ei_spark_fail(r->f, EI_SPARK_FAIL_UNSUPPORTED,
                                  "A window in the order of %s: make it a column first", v.name);
-        if (!as_they_come)
-            ei_buf_printf(sql, "%s%s%s%s", n == 1 && sql->len > 0 ? " " : "", word, v.sql, how);
+        ei_buf_printf(sql, "%s%s%s%s", n == 1 && sql->len > 0 ? " " : "", word, v.sql, how);
         ei_buf_printf(name, "%s%s%s%s", n == 1 && name->len > 0 ? " " : "", word, v.name, how);
     }
     return 0;

@@ -1,6 +1,7 @@
 #include "text/csv_cut.h"
 
 #include "base/mem.h"
+#include "text/bits.h"
 
 #include <string.h>
 
@@ -83,4 +84,12 @@ size_t ei_line_cut(const char *data, size_t len, size_t position) {
         return len;
     const char *p = memchr(data + position - 1, '\n', len - (position - 1));
     return p != NULL ? (size_t)(p - data) + 1 : len;
+}
+
+bool ei_csv_ends_alike(const char *data, size_t len) {
+    size_t returns = ei_text_count(data, len, '\r'), pairs = 0;
+    for (const char *p = data;
+         returns > 0 && (p = memmem(p, len - (size_t)(p - data), "\r\n", 2)) != NULL; p += 2)
+        pairs++;
+    return returns == 0 || (pairs == returns && pairs == ei_text_count(data, len, '\n'));
 }

@@ -22,5 +22,7 @@ const char *ei_csv_cut(const struct ei_csv_dialect *dialect, const char *data, s
 
 /* The first start of a line at or behind `position` (> 0), or `len`: for text without quoting. */
 size_t ei_line_cut(const char *data, size_t len, size_t position);
+/* Do all lines end with LF, or all with CR LF? Also those inside of quotes. */
+bool ei_csv_ends_alike(const char *data, size_t len);
 
 #endif

@@ -659,6 +659,7 @@ void ei_spark_run(struct ei_spark_door *d, struct ei_spark_session *s, struct ei
                                    .parts = parts,
                                    .mark = mark,
                                    .data = x,
+                                   .chance = ei_random_u64() >> 2,
                                    .named = order->wish == EI_SPARK_WRITTEN};
     x->session = ei_session_open(d->queries, &(struct ei_session_options){.user = s->user,
                                                                           .access = s->access,
