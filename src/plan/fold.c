@@ -68,15 +68,20 @@ static bool find_risk(void *arg, struct json_object *node) {
     return false;
 }
 
-static bool is_always(struct json_object *condition) {
+bool ei_plan_is_always(struct json_object *condition) {
     struct json_object *value = ei_tree_get(ei_tree_get(condition, "child"), "value");
+    int64_t left, right;
+    if (ei_tree_is(condition, "type", "COMPARE_EQUAL"))
+        return ei_tree_int_value(ei_tree_get(condition, "left"), &left) &&
+               ei_tree_int_value(ei_tree_get(condition, "right"), &right) && left == right;
     return condition == NULL ||
            (ei_tree_is(condition, "class", "CAST") && ei_tree_is(value, "value", "t"));
 }
 
 static bool is_product(struct json_object *from) {
     return !is_join(from) ||
-           (ei_tree_is(from, "join_type", "INNER") && is_always(ei_tree_get(from, "condition")) &&
+           (ei_tree_is(from, "join_type", "INNER") &&
+            ei_plan_is_always(ei_tree_get(from, "condition")) &&
             is_product(ei_tree_get(from, "left")) && is_product(ei_tree_get(from, "right")));
 }
 
@@ -162,7 +167,7 @@ static bool fold_blocks(void *ctx, struct json_object *node) {
 /* A comma would bind less than the joins that are around it now. */
 static bool write_products(void *arg, struct json_object *node) {
     if (is_join(node) && ei_tree_is(node, "join_type", "INNER") &&
-        is_always(ei_tree_get(node, "condition"))) {
+        ei_plan_is_always(ei_tree_get(node, "condition"))) {
         ei_tree_set_str(node, "ref_type", "REGULAR");
         ei_tree_set(node, "condition", ei_tree_equal(ei_tree_int(1), ei_tree_int(1)));
     }

@@ -488,6 +488,7 @@ bool ei_plan_spell(struct ei_plan_ctx *ctx,
                    struct json_object *tree); /* false: the tree is spoilt */
 /* The same query with fewer subqueries, which belongs to the context; or NULL. */
 struct json_object *ei_plan_fold(struct ei_plan_ctx *ctx, struct json_object *tree);
+bool ei_plan_is_always(struct json_object *condition); /* of a join: none, true, 1 = 1 */
 
 /* ---- ungrouped.c ---- */
 /* Of the last stage, which groups the block's rows by its first `keys` columns. */

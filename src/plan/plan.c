@@ -168,7 +168,9 @@ static int plan_split(struct planning *p) {
     ei_plan_separate(ctx, tree);
     struct json_object *folded = ei_plan_fold(ctx, tree);
     size_t shared = ctx->stage_count;
-    status = folded == NULL ? EI_PLAN_WHOLE : plan_root(p, folded);
+    status = folded == NULL ? EI_PLAN_WHOLE : ei_plan_totals(ctx, folded);
+    if (status == EI_PLAN_OK)
+        status = plan_root(p, folded);
     if (status != EI_PLAN_WHOLE)
         return status;
     if (folded != NULL) { /* one large block may have a form that its parts have not */

@@ -5,15 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ON true, as it stands in a query that is spelled out. */
-static bool is_true(struct json_object *e) {
-    struct json_object *left = ei_tree_get(e, "left");
-    return ei_tree_is(e, "type", "COMPARE_EQUAL") && ei_tree_is(left, "class", "CONSTANT") &&
-           ei_tree_is(ei_tree_get(ei_tree_get(left, "value"), "type"), "id", "INTEGER") &&
-           !ei_tree_flag(ei_tree_get(left, "value"), "is_null") &&
-           ei_tree_same(left, ei_tree_get(e, "right"), NULL, NULL);
-}
-
 bool ei_plan_joined_tables(struct json_object *from, struct json_object *conjuncts) {
     if (ei_tree_is(from, "type", "BASE_TABLE"))
         return ei_tree_len(ei_tree_get(from, "column_name_alias")) == 0;
@@ -21,7 +12,7 @@ bool ei_plan_joined_tables(struct json_object *from, struct json_object *conjunc
         !(ei_tree_is(from, "ref_type", "REGULAR") || ei_tree_is(from, "ref_type", "CROSS")) ||
         ei_tree_len(ei_tree_get(from, "using_columns")) > 0)
         return false;
-    if (!is_true(ei_tree_get(from, "condition")))
+    if (!ei_plan_is_always(ei_tree_get(from, "condition")))
         ei_tree_conjuncts(ei_tree_get(from, "condition"), conjuncts);
     return ei_plan_joined_tables(ei_tree_get(from, "left"), conjuncts) &&
            ei_plan_joined_tables(ei_tree_get(from, "right"), conjuncts);

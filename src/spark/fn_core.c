@@ -84,8 +84,10 @@ static int between(struct ei_spark_reader *r, const struct ei_spark_function *f,
     struct ei_spark_value low = args[0], high = args[0];
     if (ei_spark_unify(r, &low, &args[1]) != 0 || ei_spark_unify(r, &high, &args[2]) != 0)
         return -1;
-    out->sql =
-        ei_spark_text(r, "(%s >= %s AND %s <= %s)", low.sql, args[1].sql, high.sql, args[2].sql);
+    out->sql = strcmp(low.sql, high.sql) == 0
+                   ? ei_spark_text(r, "(%s BETWEEN %s AND %s)", low.sql, args[1].sql, args[2].sql)
+                   : ei_spark_text(r, "(%s >= %s AND %s <= %s)", low.sql, args[1].sql, high.sql,
+                                   args[2].sql);
     return 0;
 }
 
