@@ -89,6 +89,12 @@ def peers(report: Any, options: Any) -> None:
                            f"{len(both)})", sum(b for _, b in both) / (sum(a for a, _ in both) or math.nan), "x")
 
 
+def door_to_command(report: Any, cluster: Any, suite: suites.Suite, door: systems.Ask) -> None:
+    times = contest(suite.queries, {"Eider": systems.command_of(cluster, suite), "Eider's door": door}, 5)
+    command, through = (sum(repeated(t)) for t in times.values())
+    report.add(f"{suite.name} by spark.sql(): to `eider sql`", through / command, "x", 1.05)
+
+
 def pyspark(report: Any, options: Any) -> None:
     """The same programs by the same package, on Eider and on Apache Spark."""
     python, port, suite = systems.python_of("spark"), free_port(), suites.tpch_at(options.data, 1)
@@ -96,9 +102,7 @@ def pyspark(report: Any, options: Any) -> None:
         return
     with Cluster(workers=2, cores=1, options=["--spark-port", str(port)]) as cluster, \
             systems.peer(suite, python, f"sc://localhost:{port}") as door:
-        times = contest(suite.queries, {"Eider": systems.command_of(cluster, suite), "Eider's door": door}, 5)
-        command, through = (sum(repeated(t)) for t in times.values())
-        report.add("TPC-H SF1 by spark.sql(): to `eider sql`", through / command, "x", 1.05)
+        door_to_command(report, cluster, suite, door)
         report.add("PySpark: a new session, to its first answer",
                    statistics.median(door("session")[0] for _ in range(9)) * 1000, "ms", 100)
         with systems.peer(suite, python, "spark") as spark:
@@ -107,3 +111,8 @@ def pyspark(report: Any, options: Any) -> None:
     theirs, ours = map(repeated, times.values())
     report.add("TPC-H SF1 as DataFrames: Spark to Eider", sum(theirs[:-1]) / sum(ours[:-1]), "x", 5, False)
     report.add("3,000,000 rows to pandas: Spark to Eider", theirs[-1] / ours[-1], "x", 1, False)
+    if options.scale > 1:
+        suite = suites.tpch_at(options.data, options.scale)
+        with Cluster(workers=2, cores=1, options=["--spark-port", str(port)]) as cluster, \
+                systems.peer(suite, python, f"sc://localhost:{port}") as door:
+            door_to_command(report, cluster, suite, door)
