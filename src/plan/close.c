@@ -197,9 +197,7 @@ int ei_plan_close(struct ei_plan_ctx *ctx, const struct ei_plan_frag *f,
     if (ctx->stage_count == EI_JOB_STAGES_MAX)
         return ei_plan_whole(ctx, "it would need more than %d stages", EI_JOB_STAGES_MAX);
     struct ei_plan_schema schema;
-    int status = ei_plan_check_numbers(ctx, f->tree);
-    if (status == EI_PLAN_OK)
-        status = ei_plan_describe(ctx, f->tree, &schema);
+    int status = ei_plan_describe(ctx, f->tree, &schema);
     if (status != EI_PLAN_OK)
         return status;
     struct json_object *tree = f->tree;

@@ -119,7 +119,7 @@ int ei_plan_close(struct ei_plan_ctx *ctx, const struct ei_plan_frag *f,
 /* Does this block number its rows in each task? Then it is made to. */
 bool ei_plan_number_in_place(struct json_object *node);
 bool ei_plan_has_numbers(struct json_object *tree); /* such a block is in it */
-int ei_plan_check_numbers(struct ei_plan_ctx *ctx, struct json_object *tree); /* of a stage */
+int ei_plan_check_numbers(struct ei_plan_ctx *ctx); /* all stages give a row the same ones */
 
 /* ---- same.c ---- */
 /* Of stages that do the same work all but one are taken out; those that read them read that one. */

@@ -57,9 +57,10 @@ static bool find_apart(void *arg, struct json_object *node) {
     return !c->apart;
 }
 
-int ei_plan_check_numbers(struct ei_plan_ctx *ctx, struct json_object *tree) {
+int ei_plan_check_numbers(struct ei_plan_ctx *ctx) {
     struct check c = {ctx};
-    ei_tree_walk(tree, find_apart, &c);
+    for (size_t i = 0; i < ctx->stage_count; i++)
+        ei_tree_walk(ctx->stages[i]->frag.tree, find_apart, &c);
     return c.apart ? ei_plan_whole(ctx, "numbered rows that every task would need all of")
                    : EI_PLAN_OK;
 }

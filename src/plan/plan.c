@@ -140,6 +140,8 @@ static int plan_root(struct planning *p, struct json_object *tree) {
     if (status == EI_PLAN_OK)
         status = close_result(p, &frag);
     if (status == EI_PLAN_OK)
+        status = ei_plan_check_numbers(ctx);
+    if (status == EI_PLAN_OK)
         ei_plan_alternatives(ctx);
     ei_plan_frag_release(&frag);
     return status;

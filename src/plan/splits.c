@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* Reading the same rows once more in one more task may cost this part of the scan itself. */
-#define REPEATED_PART 50
+#define REPEATED_PART 200
 
 static uint64_t repeated_rows(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec) {
     uint64_t rows = 0;

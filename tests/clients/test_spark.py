@@ -29,7 +29,7 @@ def test_programs():
     done = subprocess.run([PYTHON, os.path.join(HERE, "spark", "programs.py"), f"sc://localhost:{PORT}", folder],
                           capture_output=True, text=True, timeout=300, check=False)
     print("     PySpark:", (done.stdout.splitlines() or ["nothing"])[-1])
-    assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-3000:]
+    assert done.returncode == 0, done.stdout[:6000] + done.stderr[-3000:]
 
 
 def test_examples_of_functions():
@@ -127,4 +127,4 @@ def test_statements_are_in_the_log_of_deeds():
 
 
 if __name__ == "__main__":
-    main(globals(), cluster={"workers": 1, "cores": 1, "options": ["--spark-port", str(PORT)]})
+    main(globals(), cluster={"workers": 2, "cores": 1, "options": ["--spark-port", str(PORT)]})
