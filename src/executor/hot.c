@@ -151,7 +151,10 @@ static char *name_of(const struct hot *h, const Eider__V1__StageSpec *spec,
         return NULL;
     ei_buf_printf(&more, "%lld %llu %llu", changed_ns, (unsigned long long)st.st_ino,
                   (unsigned long long)st.st_dev);
-    for (size_t i = 0; i < spec->n_settings; i++) /* text is read in a time zone */
+    /* Text is read in a time zone, also that of paths. Else all sessions share the rows. */
+    bool typed = in->kind == EIDER__V1__SOURCE_KIND__SOURCE_PARQUET &&
+                 strstr(in->options, "hive_types") == NULL;
+    for (size_t i = 0; !typed && i < spec->n_settings; i++)
         ei_buf_puts(&more, spec->settings[i]);
     char *name = ei_unit_name(in, s, more.data);
     ei_buf_release(&more);

@@ -89,6 +89,15 @@ def test_times_in_text_are_those_of_the_session():
         CLUSTER.check_against_oracle(f"SET TimeZone = '{zone}'; {query}")
 
 
+def test_parquet_is_kept_once_for_all_time_zones():
+    path = made("moments.parquet", f"SELECT (hash(range) % 9999999)::INTEGER AS t FROM range({ROWS})")
+    query = f"SELECT sum(hour(to_timestamp(t))) AS h FROM '{path}'"
+    heat(query)
+    elsewhere = "SET TimeZone = 'Asia/Tokyo'; "
+    assert f"kept: {ROWS} rows" in CLUSTER.cli("sql", elsewhere + "EXPLAIN ANALYZE " + query).stdout
+    CLUSTER.check_against_oracle(elsewhere + query)
+
+
 def test_memory_is_bounded_and_can_be_turned_off():
     query = f"SELECT sum(hash({COLUMNS})) AS s FROM '{made('kinds.parquet')}'"
     heat(query)

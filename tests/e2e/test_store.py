@@ -155,7 +155,8 @@ def test_a_block_that_is_not_what_its_name_says_is_not_sealed():
     fs("-put", made(temporary() + "/zeros", whole), "/zeros")
     size_and_sum = blocks("/zeros")[0]["name"][16:]
     for piece, sealed in ((whole[1:] + b"1", False), (whole, True)):
-        assert CLUSTER.rest("PUT", f"/v1/blocks/{first}?at=0&permit={permit['permit']}", piece, address=address)[0] == 200
+        path = f"/v1/blocks/{first}?at=0&permit={permit['permit']}"
+        assert CLUSTER.rest("PUT", path, piece, address=address)[0] == 200
         status = CLUSTER.rest("POST", f"/v1/blocks?permit={permit['permit']}", f"{first}{size_and_sum}\n".encode(),
                               address=address)[0]
         assert (status == 200) == sealed
