@@ -13,9 +13,8 @@
 
 #define FILES_MAX 2000
 #define BYTES_MAX (256u << 20) /* then the next files go to other workers */
-#define WIRE_EACH_BYTES                                                                            \
-    (256u << 20) /* a worker of this machine gets a piece, and may refuse it                       \
-                  */
+/* So often a worker of this machine is sent a piece all the same, and may refuse it. */
+#define WIRE_EACH_BYTES (256u << 20)
 #define AGAIN_US INT64_C(30000000)
 #define PAUSE_US 100000
 

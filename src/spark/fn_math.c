@@ -108,13 +108,17 @@ static int lack_place(struct ei_spark_reader *r, const char *name) {
                          "%s() in this place: make it a column first", name);
 }
 
+static const char *seed_of(struct ei_spark_reader *r, const struct ei_spark_value *args,
+                           size_t count) {
+    return count > 0 ? args[count - 1].constant
+                     : ei_spark_text(r, "%" PRIu64, r->ask->chance + (r->next_id++ << 32));
+}
+
 /* rand(seed) and others: Spark's numbers for each row by its part and its place there. Where rows
  * cannot be numbered they are any numbers, and volatile. */
 static int random_number(struct ei_spark_reader *r, const struct ei_spark_function *f,
                          struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
-    const char *seed = count > 0
-                           ? args[count - 1].constant
-                           : ei_spark_text(r, "%" PRIu64, r->ask->chance + (r->next_id++ << 32));
+    const char *seed = seed_of(r, args, count);
     bool normal = strcmp(f->name, "randn") == 0, text = strcmp(f->name, "randstr") == 0;
     if (r->place == NULL && (r->may_number || text))
         return lack_place(r, f->name);
@@ -145,6 +149,18 @@ static int random_number(struct ei_spark_reader *r, const struct ei_spark_functi
         out->sql = ei_spark_text(r, "CAST(trunc(%s + (%s - %s) * %s) AS %s)", args[0].sql,
                                  args[1].sql, args[0].sql, sql, out->type);
     }
+    return 0;
+}
+
+/* Of version 4, from the same three as rand(). */
+static int random_name(struct ei_spark_reader *r, const struct ei_spark_function *f,
+                       struct ei_spark_value *args, size_t count, struct ei_spark_value *out) {
+    if (r->place == NULL)
+        return r->may_number ? lack_place(r, f->name) : 0;
+    out->sql = ei_spark_text(r,
+                             "regexp_replace(md5(concat_ws(' ', %s, %s, %s)), "
+                             "'(.{8})(.{4}).(.{3}).(.{3})(.*)', '\\1-\\2-4\\3-a\\4-\\5')",
+                             seed_of(r, args, count), r->part, r->place);
     return 0;
 }
 
@@ -247,7 +263,8 @@ const struct ei_spark_function EI_SPARK_MATHS[] = {
     {"randn", 0, 1, "c", NULL, NULL, "DOUBLE", EI_FN_NEVER_NULL, NULL, random_number},
     {"uniform", 3, 3, "c", NULL, NULL, NULL, EI_FN_NEVER_NULL, NULL, random_number},
     {"randstr", 2, 2, "c", NULL, NULL, "VARCHAR", EI_FN_NEVER_NULL, NULL, random_number},
-    {"uuid", 0, 1, "x", "CAST(uuid() AS VARCHAR)", "uuid()", "VARCHAR", EI_FN_NEVER_NULL},
+    {"uuid", 0, 1, "c", "CAST(uuid() AS VARCHAR)", "uuid()", "VARCHAR", EI_FN_NEVER_NULL, NULL,
+     random_name},
     {"spark_partition_id", 0, 0, "", NULL, "SPARK_PARTITION_ID()", "INTEGER", EI_FN_NEVER_NULL,
      NULL, place_of_row},
     {"input_file_name", 0, 0, "", "('file://' || filename)", NULL, "VARCHAR", EI_FN_NEVER_NULL,
