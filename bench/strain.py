@@ -27,7 +27,7 @@ def worker_killed(report: Any, options: Any) -> None:
     with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="0"), Cluster(workers=2, cores=1) as cluster:
         ask, query = systems.command_of(cluster, suite), suite.queries[8]
         ask(query)
-        for _ in range(min(options.runs, 5)):
+        for _ in range(options.runs):
             plain, wanted = ask(query)
             threading.Timer(plain / 2, os.kill, (cluster.pids("worker")[0], signal.SIGKILL)).start()
             took, rows = ask(query)

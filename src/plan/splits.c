@@ -6,6 +6,10 @@
 
 /* Reading the same rows once more in one more task may cost this part of the scan itself. */
 #define REPEATED_PART 200
+/* And this part where tasks would be long: one that is lost begins again, and others wait for it.
+ */
+#define REPEATED_PART_OF_LONG 12
+#define LONG_TASK_ROWS 10000000
 
 static uint64_t repeated_rows(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec) {
     uint64_t rows = 0;
@@ -44,7 +48,11 @@ void ei_plan_merge_splits(const struct ei_plan_ctx *ctx, Eider__V1__StageSpec *s
     uint64_t repeated = repeated_rows(ctx, spec), slots = EI_MAX(ctx->env->slots, 1u);
     if (repeated == 0)
         return;
-    uint64_t more = input->relation->rows / REPEATED_PART / repeated;
+    uint64_t rows = input->relation->rows;
+    uint64_t more =
+        EI_MAX(rows / REPEATED_PART / repeated,
+               EI_MIN(rows / REPEATED_PART_OF_LONG / repeated,
+                      rows / LONG_TASK_ROWS - EI_MIN(rows / LONG_TASK_ROWS, slots - 1)));
     size_t old = spec->n_splits, tasks = (size_t)((slots + more) / slots * slots), count = 0;
     if (tasks >= old)
         return;
