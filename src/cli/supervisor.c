@@ -4,7 +4,7 @@
  * Happy path: lock -> stop left-overs of a crashed supervisor -> certificates and token -> masters
  * -> (their ports are known) gateway and workers side by side -> cluster.json, client.json -> ready
  * line. A child that fails before the cluster is ready ends the whole start with the child's
- * sentence; later it is restarted after 100 ms, doubling to 5 s while it keeps dying within 10 s.
+ * sentence; later it is restarted after 25 ms, doubling to 5 s while it keeps dying within 10 s.
  */
 #include "cli/supervisor.h"
 #include "cli/throw_away.h"
@@ -33,7 +33,7 @@
 
 #define READY_TIMEOUT_US (20 * 1000000LL)
 #define STOP_TIMEOUT_US (5 * 1000000LL)
-#define BACKOFF_FIRST_US 100000LL
+#define BACKOFF_FIRST_US 25000LL /* a worker's heir must come within its grace */
 #define BACKOFF_MOST_US (5 * 1000000LL)
 #define STEADY_US (10 * 1000000LL)
 /* ---- starting one child ---- */

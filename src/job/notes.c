@@ -148,6 +148,8 @@ void ei_output_record(struct ei_job *job, uint64_t node, const char *worker,
     EI_ASSERT(stage->tasks != NULL && ev->id->task < stage->task_count);
     struct ei_task *t = &stage->tasks[ev->id->task];
     const char *path = ev->output != NULL ? ev->output->path : NULL;
+    if (t->attempt == ev->id->attempt && t->node == node)
+        return; /* told again by a worker that came back: its processor time counts once */
     if (t->attempt != 0)
         ei_output_drop(stage, t);
     *t = (struct ei_task){

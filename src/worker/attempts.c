@@ -95,6 +95,8 @@ static void become_final(struct worker *w, struct attempt *a, Eider__V1__TaskEve
     free_work(w, a);
     if (ei_worker_is_program(a))
         ei_worker_log_grew(w, a); /* who reads its log hears of the end */
+    if (!j->forgotten && a->output_bytes > 0)
+        ei_legacy_note(w, a);
     if (!j->forgotten)
         ei_worker_event_push(w, a->event, a->event_len);
     if (ei_worker_is_noop(a) && !j->forgotten)

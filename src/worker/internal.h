@@ -130,6 +130,7 @@ struct job {
     bool has_fetched;   /* ... and what came from other machines */
     char *restored_dir; /* owned; where outputs of an earlier life are, or NULL */
     bool has_results;   /* ... and below results_dir */
+    bool has_notes;     /* legacy.c */
     bool forgotten;     /* goes when nothing of it is in the executor any more */
 };
 
@@ -296,6 +297,10 @@ struct worker {
     uint64_t mounts_sum; /* what was mounted at the last look */
     int lock_fd;
     uint64_t incarnation;
+    struct {
+        uint64_t incarnation; /* 0: none left outputs */
+        int port;
+    } former;
     struct master_link master;
     struct pool pool;
     struct runners runners;
@@ -455,6 +460,12 @@ void ei_worker_results_keep(struct worker *w, struct job *j, uint32_t stage);
 void ei_worker_results_forget(struct worker *w, const struct job *j);
 void ei_worker_results_load(struct worker *w);
 
+/* legacy.c: outputs of running jobs outlive a worker that is killed */
+int ei_legacy_take(struct worker *w, struct ei_error *e); /* all else in the places is removed */
+void ei_legacy_begin(struct worker *w);                   /* once it listens */
+void ei_legacy_note(struct worker *w, const struct attempt *a);
+void ei_legacy_forget(struct worker *w, struct job *j);
+
 /* serve.c: READ_OUTPUT of this worker's published outputs */
 int ei_worker_serve_start(struct worker *w, const char *host, int port, struct ei_error *e);
 
@@ -464,8 +475,8 @@ void ei_worker_places_stop(struct worker *w);
 void ei_worker_places_release(struct worker *w);                    /* with what is in them */
 char *ei_worker_place(const struct worker *w, const struct job *j); /* the user's, for all jobs */
 char *ei_worker_job_path(const struct worker *w, const struct job *j); /* for its outputs */
-/* Removes what is in them; the places stay, for those who see them. */
-int ei_worker_wipe_places(const char *exchange_dir, struct ei_error *e);
+/* Removes what is in them but the paths in `kept`; the places stay, for those who see them. */
+int ei_worker_wipe_places(const char *exchange_dir, const struct ei_map *kept, struct ei_error *e);
 /* Of a runner whose programs' own directories are to be below `directory`; for ei_strings_free. */
 char **ei_worker_runner_argv(const struct worker *w, const char *directory);
 /* ExecutorOwner, for x->user. */

@@ -134,7 +134,6 @@ bool ei_worker_attempt_restore(struct worker *w, struct task_id id, const struct
         a->output_bytes = output_bytes;
         a->restored_path = ei_strdup(path);
         w->exchange_bytes += output_bytes;
-        j->has_results = true;
         if (j->restored_dir == NULL)
             j->restored_dir = ei_strndup(path, (size_t)(strrchr(path, '/') - path));
         ei_map_put_u64(&j->attempts, attempt_key(id), a);
@@ -234,6 +233,7 @@ static void job_erase(struct worker *w, struct job *j) {
     if (j->restored_dir != NULL)
         ei_worker_remove_tree_later(w, ei_strdup(j->restored_dir));
     ei_worker_results_forget(w, j);
+    ei_legacy_forget(w, j);
     job_destroy(w, j);
 }
 
@@ -267,6 +267,7 @@ static void job_trim(struct worker *w, struct job *j, uint32_t stage) {
     }
     ei_worker_fetched_forget(w, j->id);
     j->has_fetched = false;
+    ei_legacy_forget(w, j);
     ei_worker_results_keep(w, j, stage);
 }
 

@@ -231,7 +231,7 @@ static void say_ready(struct worker *w, int fd, const struct ei_error *e) {
 }
 
 /* ---- start ---- */
-/* What an earlier incarnation left is of no use, but for results that wait to be fetched. */
+/* Of what an earlier incarnation left only outputs are of use. */
 static int prepare_directories(struct worker *w, struct ei_error *e) {
     char *lock = ei_path_join(w->o.data_dir, "lock");
     w->exchange_dir = ei_path_join(w->o.data_dir, "exchange");
@@ -242,7 +242,7 @@ static int prepare_directories(struct worker *w, struct ei_error *e) {
     if (rc == 0)
         rc = ei_lock_file(lock, &w->lock_fd, e);
     if (rc == 0)
-        rc = ei_worker_wipe_places(w->exchange_dir, e);
+        rc = ei_legacy_take(w, e);
     if (rc == 0)
         rc = ei_remove_tree(w->executor_dir, e);
     if (rc == 0)
@@ -284,6 +284,7 @@ static int start_listening(struct worker *w, struct ei_error *e) {
         ei_address_parse(w->o.listen, &at, e) != 0 ||
         ei_worker_serve_start(w, at.host, (int)strtol(at.port, NULL, 10), e) != 0)
         return -1;
+    ei_legacy_begin(w);
     w->address = ei_asprintf("%s:%d", at.host, ei_server_port(w->server));
     return 0;
 }

@@ -237,6 +237,7 @@ static void send_register(struct worker *w) {
     m.cores = w->o.cores;
     m.memory_bytes = w->o.memory_bytes;
     m.incarnation = w->incarnation;
+    m.heir_of = w->former.incarnation;
     Eider__V1__Resource *resources[EI_WORKER_TERMS_MAX];
     for (size_t i = 0; i < w->o.resource_count; i++)
         resources[i] = &w->o.resources[i];

@@ -55,21 +55,28 @@ char *ei_worker_job_path(const struct worker *w, const struct job *j) {
     return path;
 }
 
-int ei_worker_wipe_places(const char *exchange_dir, struct ei_error *e) {
-    DIR *dir = opendir(exchange_dir);
+static int wipe(const char *directory, bool has_places, const struct ei_map *kept,
+                struct ei_error *e) {
+    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC | (has_places ? 0 : O_NOFOLLOW));
+    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     const struct dirent *d;
     int rc = 0;
     while (dir != NULL && rc == 0 && (d = readdir(dir)) != NULL) {
         if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
             continue;
-        char *path = ei_path_join(exchange_dir, d->d_name);
-        rc = strncmp(d->d_name, PREFIX, strlen(PREFIX)) == 0 ? ei_worker_wipe_places(path, e)
-                                                             : ei_remove_tree(path, e);
+        char *path = ei_path_join(directory, d->d_name);
+        bool stays = (has_places && strncmp(d->d_name, PREFIX, strlen(PREFIX)) == 0) ||
+                     ei_map_get(kept, path) != NULL;
+        rc = stays ? wipe(path, false, kept, e) : ei_remove_tree(path, e);
         free(path);
     }
     if (dir != NULL)
         closedir(dir);
     return rc;
+}
+
+int ei_worker_wipe_places(const char *exchange_dir, const struct ei_map *kept, struct ei_error *e) {
+    return wipe(exchange_dir, true, kept, e);
 }
 
 /* ---- tables that the cluster keeps ---- */
@@ -381,7 +388,7 @@ void ei_worker_places_stop(struct worker *w) {
 /* Others see places in it only where several workers lie together. */
 void ei_worker_places_release(struct worker *w) {
     if (w->exchange_dir != NULL && w->cluster_dir != NULL)
-        (void)ei_worker_wipe_places(w->exchange_dir, NULL);
+        (void)ei_worker_wipe_places(w->exchange_dir, &(struct ei_map){0}, NULL);
     else if (w->exchange_dir != NULL)
         (void)ei_remove_tree(w->exchange_dir, NULL);
     free(w->cluster_dir);

@@ -125,6 +125,9 @@ static void load_job(struct worker *w, uint64_t job) {
         fine = take_up(w, dir, job, d->d_name);
     if (list != NULL)
         closedir(list);
+    struct job *j = ei_map_get_u64(&w->jobs, job);
+    if (j != NULL)
+        j->has_results = true;
     if (!fine)
         ei_log(EI_LOG_WARN, "a result in %s cannot be used any more", dir);
     free(dir);

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define LOST_WITH_WORKER "the worker was lost while it ran the task"
+
 /* The worker and all that it ran are lost. */
 void ei_tasks_node_down(struct ei_master *m, struct ei_peer *p) {
     struct ei_outbox *o = ei_outbox(p);
@@ -18,8 +20,7 @@ void ei_tasks_node_down(struct ei_master *m, struct ei_peer *p) {
         if (job == NULL)
             continue;
         ei_task_left(job, &p->flights[i]);
-        ei_task_note_failure(job, &p->flights[i].id, p->name, EI_LOST,
-                             "the worker was lost while it ran the task", 0);
+        ei_task_note_failure(job, &p->flights[i].id, p->name, EI_LOST, LOST_WITH_WORKER, 0);
     }
     ei_flights_clear(p);
     ei_outbox_untell(p);
@@ -42,6 +43,19 @@ void ei_tasks_forget(struct ei_master *m, uint64_t id, struct ei_job *job) {
 
 /* ---- the worker was away ---- */
 
+static void fail_lost(struct ei_master *m, struct ei_peer *p, struct ei_attempt id,
+                      const char *why) {
+    struct ei_job *job = ei_job_find(m, id.job);
+    (void)ei_task_land(p, job, &id);
+    if (job != NULL)
+        ei_task_note_failure(job, &id, p->name, EI_LOST, why, 0);
+    struct ei_sched_event event = {.type = EI_SCHED_TASK_FAILED,
+                                   .now_us = ei_now_us(),
+                                   .node = p->node,
+                                   .u.task = {id, EI_LOST, true, 0}};
+    ei_master_step(m, &event);
+}
+
 static void fail_missing_attempts(struct ei_master *m, struct ei_peer *p, int64_t now_us) {
     for (size_t i = 0; i < p->flight_count;) {
         struct ei_flight f = p->flights[i];
@@ -51,16 +65,7 @@ static void fail_missing_attempts(struct ei_master *m, struct ei_peer *p, int64_
             i++;
             continue;
         }
-        struct ei_job *job = ei_job_find(m, f.id.job);
-        (void)ei_task_land(p, job, &f.id);
-        if (job != NULL)
-            ei_task_note_failure(job, &f.id, p->name, EI_LOST,
-                                 "the task got lost when the worker's connection broke", 0);
-        struct ei_sched_event event = {.type = EI_SCHED_TASK_FAILED,
-                                       .now_us = now_us,
-                                       .node = p->node,
-                                       .u.task = {f.id, EI_LOST, true, 0}};
-        ei_master_step(m, &event);
+        fail_lost(m, p, f.id, "the task got lost when the worker's connection broke");
     }
 }
 
@@ -85,6 +90,20 @@ static bool still_queued(const struct ei_outbox *o, const struct ei_attempt *id)
         if (ei_attempt_same(&o->launches[i], id))
             return true;
     return false;
+}
+
+/* An heir keeps the node, and runs nothing. Each end may launch or end other attempts. */
+void ei_tasks_new_life(struct ei_master *m, struct ei_peer *p) {
+    size_t count = p->flight_count;
+    struct ei_attempt *ids = ei_calloc(count + 1, sizeof *ids);
+    for (size_t i = 0; i < count; i++)
+        ids[i] = p->flights[i].id;
+    ei_outbox(p)->launch_count = 0;
+    ei_outbox_new_life(m, p);
+    for (size_t i = 0; i < count; i++)
+        if (ei_peer_flight(p, &ids[i]) != NULL)
+            fail_lost(m, p, ids[i], LOST_WITH_WORKER);
+    free(ids);
 }
 
 /* After a reconnection both sides may have lost messages: attempts that only one side knows end,

@@ -120,6 +120,7 @@ void ei_task_missing(struct ei_master *m, struct ei_peer *p, const struct ei_att
 void ei_task_left(struct ei_job *job, const struct ei_flight *f); /* its figures say so */
 
 /* away.c */
+void ei_tasks_new_life(struct ei_master *m, struct ei_peer *p);
 void ei_tasks_node_down(struct ei_master *m, struct ei_peer *p);
 void ei_tasks_forget(struct ei_master *m, uint64_t id, struct ei_job *job);
 void ei_tasks_look(struct ei_master *m, int64_t now_us);

@@ -5,8 +5,8 @@
  *                         '---------------- heartbeats missing ------------'
  *
  * A worker in GRACE keeps its node, its running attempts and its outputs: the same incarnation may
- * come back. A LOST one does not: the scheduler has moved on, and what it still sends is fenced by
- * the epoch of its registration. */
+ * come back, or its heir, which has the outputs. A LOST one does not: the scheduler has moved on,
+ * and what it still sends is fenced by the epoch of its registration. */
 #include "master/peers/internal.h"
 
 #include "base/mem.h"
@@ -216,13 +216,28 @@ static void node_up(struct ei_master *m, struct ei_peer *p) {
     ei_node_apply(m, p);
 }
 
+/* To the scheduler and to readers it must be the node that it was. */
+static bool is_heir(const struct ei_peer *p, const Eider__V1__Register *r) {
+    bool same = p->node != 0 && r->heir_of != 0 && r->heir_of == p->incarnation &&
+                strcmp(r->address, p->address) == 0 && strcmp(r->host_id, p->host_id) == 0 &&
+                r->cores == p->cores && r->memory_bytes == p->memory_bytes &&
+                r->n_labels == p->label_count && r->n_resources == p->extra_count;
+    for (size_t i = 0; same && i < p->label_count; i++)
+        same = strcmp(r->labels[i], p->labels[i]) == 0;
+    for (size_t i = 0; same && i < p->extra_count; i++)
+        same = strcmp(r->resources[i]->name, p->extras[i].name) == 0 &&
+               r->resources[i]->milli == p->extras[i].milli;
+    return same;
+}
+
 static void enter(struct ei_session *l, struct ei_peer *p, const struct ei_message *msg) {
     struct ei_master *m = l->master;
     const Eider__V1__Register *r = (const Eider__V1__Register *)msg->body;
     if (p->link != l)
         unlink_peer(p);
     if (p->incarnation != r->incarnation) {
-        node_down(m, p, true);
+        if (!is_heir(p, r))
+            node_down(m, p, true);
         EI_TELL(peer_renewed, m, p);
         ei_peer_clear_processes(p);
     }
