@@ -3,8 +3,9 @@ import os
 import signal
 import threading
 import time
+from unittest import mock
 
-from harness import main, oracle, oracle_run, temporary
+from harness import Cluster, main, oracle, oracle_run, temporary
 
 CLUSTER = None
 DATA = None
@@ -65,6 +66,18 @@ def test_explained():
     assert "or, if stage_" in plan and "waits for stage_" in plan, plan
     lines = [row[0] for row in CLUSTER.csv("EXPLAIN ANALYZE " + query(SMALL))[1]]
     assert any("chosen: stage" in line and "broadcast" in line for line in lines), lines
+
+
+def test_few_groups_need_no_stage_of_their_own():
+    """Without the small partitions of tests: only then do tasks share them."""
+    directory = temporary()
+    oracle_run(f"COPY (SELECT range AS v, md5(range::VARCHAR) AS s FROM range(1000000)) TO '{directory}/t.parquet'")
+    with mock.patch.dict(os.environ, EIDER_TEST_PARTITION_ROWS="0"), Cluster(workers=2, cores=1) as cluster:
+        for key, at_once in (("v % 700", True), ("s", False)):
+            text = f"SELECT {key} AS k, sum(v) AS n FROM '{directory}/t.parquet' GROUP BY k ORDER BY n DESC LIMIT 5 OFFSET 2"
+            cluster.check_against_oracle(text, ordered=True)
+            stages = cluster.rest("GET", f"/v1/jobs/{cluster.sql(text).job}")[1]["stages"]
+            assert len(stages) == 3 and (stages[1]["tasks"] == 0) == at_once, stages
 
 
 def test_choice_stays_when_outputs_are_lost():
