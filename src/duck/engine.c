@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "duck/errors.h"
+#include "duck/facts.h"
 #include "duck/gram.h"
 #include "duck/moments.h"
 #include "duck/natives.h"
@@ -15,6 +16,7 @@
 
 struct ei_duck_engine {
     duckdb_database database;
+    struct ei_buf usual_settings;
 };
 
 struct setting {
@@ -62,6 +64,16 @@ static int open_database(const struct ei_duck_engine_options *o, duckdb_database
     return status;
 }
 
+static int note_time_zone(struct ei_duck_engine *engine, duckdb_connection c, struct ei_error *e) {
+    struct ei_rows rows;
+    if (ei_rows_query(c, "SELECT current_setting('TimeZone')", &rows, e) != 0)
+        return -1;
+    ei_buf_puts(&engine->usual_settings, "SET SESSION TimeZone = ");
+    ei_buf_sql_string(&engine->usual_settings, ei_rows_at(&rows, 0, 0));
+    ei_rows_release(&rows);
+    return 0;
+}
+
 static int register_all(struct ei_duck_engine *engine, const struct ei_duck_engine_options *o,
                         struct ei_error *e) {
     duckdb_connection c = NULL;
@@ -80,6 +92,8 @@ static int register_all(struct ei_duck_engine *engine, const struct ei_duck_engi
         status = ei_duck_register_gram(c, e);
     for (size_t i = 0; status == 0 && i < o->registration_count; i++)
         status = o->registrations[i](c, e);
+    if (status == 0)
+        status = note_time_zone(engine, c, e);
     duckdb_disconnect(&c);
     return status;
 }
@@ -101,7 +115,12 @@ void ei_duck_engine_close(struct ei_duck_engine *engine) {
         return;
     if (engine->database != NULL)
         duckdb_close(&engine->database);
+    ei_buf_release(&engine->usual_settings);
     free(engine);
+}
+
+const char *ei_duck_usual_settings(const struct ei_duck_engine *engine) {
+    return engine->usual_settings.data;
 }
 
 int ei_duck_connect(struct ei_duck_engine *engine, duckdb_connection *out, struct ei_error *e) {

@@ -33,6 +33,9 @@ void ei_duck_engine_close(struct ei_duck_engine *engine);
 
 int ei_duck_connect(struct ei_duck_engine *engine, duckdb_connection *out, struct ei_error *e);
 
+/* The statement that sets a connection's time zone to what it is from the start. */
+const char *ei_duck_usual_settings(const struct ei_duck_engine *engine);
+
 /* Stops the statement that runs on this connection, if any; from any thread, as long as the
  * connection is open. The statement fails with EI_CANCELLED; the connection stays usable. */
 void ei_duck_cancel(duckdb_connection c);

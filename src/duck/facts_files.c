@@ -6,7 +6,9 @@
 #include "model/shelf.h"
 #include "os/os.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -137,6 +139,42 @@ static int add_stored(struct ei_facts *f, const char *pattern, struct ei_error *
     return rc;
 }
 
+static int by_text(const void *a, const void *b) {
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* The usual pattern, with * in its last name alone, over plain files: asking DuckDB takes most of a
+ * millisecond. False: DuckDB has to say what it means. */
+static bool list_plainly(const char *path, struct ei_rows *out) {
+    const char *name = strrchr(path, '/') + 1;
+    if (strpbrk(path, "?[\\") != NULL || strchr(path, '*') < name || strstr(path, "**") != NULL ||
+        strstr(path, "//") != NULL)
+        return false;
+    char *directory = ei_strndup(path, (size_t)(name - path));
+    DIR *dir = opendir(directory);
+    size_t capacity = 0;
+    bool plain = dir != NULL;
+    *out = (struct ei_rows){.column_count = 1};
+    for (const struct dirent *d; plain && (errno = 0, d = readdir(dir)) != NULL;) {
+        if (d->d_type == DT_DIR || fnmatch(name, d->d_name, 0) == FNM_NOMATCH)
+            continue;
+        plain = d->d_type == DT_REG;
+        for (const char *p = d->d_name; *p != '\0'; p++)
+            plain = plain && (unsigned char)*p < 0x80;
+        EI_GROW(out->values, out->row_count, capacity);
+        out->values[out->row_count++] = ei_asprintf("%s%s", directory, d->d_name);
+    }
+    plain = plain && errno == 0 && out->row_count > 0;
+    if (dir != NULL)
+        closedir(dir);
+    free(directory);
+    if (plain)
+        qsort(out->values, out->row_count, sizeof *out->values, by_text);
+    else
+        ei_rows_release(out);
+    return plain;
+}
+
 static int add_pattern(struct ei_facts *f, const char *pattern, struct ei_error *e) {
     if (f->file_count > 0 && ei_is_shelved(f->files[0].path) != ei_is_far(pattern))
         return ei_fail(e, EI_UNSUPPORTED,
@@ -164,7 +202,7 @@ static int add_pattern(struct ei_facts *f, const char *pattern, struct ei_error 
     ei_buf_puts(&sql, "SELECT file FROM glob(");
     ei_buf_sql_string(&sql, path);
     ei_buf_putc(&sql, ')');
-    int rc = ei_rows_query(f->c, sql.data, &rows, e);
+    int rc = list_plainly(path, &rows) ? 0 : ei_rows_query(f->c, sql.data, &rows, e);
     ei_buf_release(&sql);
     if (rc == 0 && rows.row_count == 0)
         rc = ei_fail(e, EI_INPUT_MISSING, "no file matches %s", path);

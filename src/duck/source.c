@@ -364,6 +364,10 @@ static void put_typeless(const struct ei_duck_source *s, const struct ei_duck_co
     ei_buf_puts(sql, count > 0 ? ")" : "");
 }
 
+void ei_duck_source_call(const struct ei_duck_source *s, struct ei_buf *sql) {
+    ei_buf_printf(sql, "eider_exchange(%" PRIu64 "::UBIGINT)", s->handle);
+}
+
 static int create_view(struct ei_duck_source *s, const struct ei_duck_column *columns,
                        const struct ei_bind_options *o, struct ei_error *e) {
     bool whole = o->whole;
@@ -372,7 +376,9 @@ static int create_view(struct ei_duck_source *s, const struct ei_duck_column *co
     if (s->is_table) {
         ei_buf_puts(&sql, "CREATE OR REPLACE TEMP TABLE ");
         put_table_name(s, &sql);
-        ei_buf_printf(&sql, " AS SELECT * FROM eider_exchange(%" PRIu64 "::UBIGINT); ", s->handle);
+        ei_buf_puts(&sql, " AS SELECT * FROM ");
+        ei_duck_source_call(s, &sql);
+        ei_buf_puts(&sql, "; ");
     }
     ei_buf_puts(&sql, "CREATE OR REPLACE TEMP VIEW ");
     ei_buf_sql_ident(&sql, s->name);
@@ -382,7 +388,7 @@ static int create_view(struct ei_duck_source *s, const struct ei_duck_column *co
     if (s->is_table)
         put_table_name(s, &sql);
     else
-        ei_buf_printf(&sql, "eider_exchange(%" PRIu64 "::UBIGINT)", s->handle);
+        ei_duck_source_call(s, &sql);
     if (whole && s->column_count > 0) {
         ei_buf_puts(&sql, " WHERE eider_row(");
         ei_buf_sql_ident(&sql, s->column_names[plain_column(s)]);
@@ -420,7 +426,7 @@ int ei_duck_bind_exchange(duckdb_connection c, const char *view_name,
         status = take_types(s, columns, column_count, e);
     if (status == 0)
         status = open_parts(s, parts, part_count, o, &bad, e);
-    if (status == 0) {
+    if (status == 0 && view_name != NULL) {
         status = create_view(s, columns, o, e);
         if (status != 0)
             (void)ei_duck_source_error(s, &bad, e);

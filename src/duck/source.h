@@ -45,6 +45,10 @@ int ei_duck_bind_exchange(duckdb_connection c, const char *view_name,
                           const struct ei_bind_options *o, struct ei_duck_source **out,
                           size_t *bad_part, struct ei_error *e);
 
+/* What stands behind FROM for all its rows, where view_name was NULL and no view was made. Columns
+ * of no type are integers there. */
+void ei_duck_source_call(const struct ei_duck_source *s, struct ei_buf *sql);
+
 /* After a statement failed: -1, *e (EI_CORRUPT) and *bad_part if it failed because of this source.
  */
 int ei_duck_source_error(const struct ei_duck_source *s, size_t *bad_part, struct ei_error *e);

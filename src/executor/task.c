@@ -224,7 +224,9 @@ static int bind_number(struct task *t, struct ei_error *e) {
 static int bind_inputs(struct task *t, struct ei_error *e) {
     const Eider__V1__StageSpec *spec = t->m->spec;
     for (size_t i = 0; i < spec->n_settings; i++) {
-        if (ei_duck_run(t->connection, spec->settings[i], e) != 0)
+        bool is_so =
+            i == 0 && strcmp(spec->settings[i], ei_duck_usual_settings(t->engine->duck)) == 0;
+        if (!is_so && ei_duck_run(t->connection, spec->settings[i], e) != 0)
             return -1;
     }
     if (bind_number(t, e) != 0 || bind_tables(t, e) != 0)

@@ -26,7 +26,7 @@ int ei_read_file(const char *path, size_t max_bytes, struct ei_buf *out, struct 
     for (;;) {
         size_t got = out->len - before;
         /* One byte more than allowed, so that a file of exactly max_bytes is told from a longer. */
-        size_t want = EI_MIN(max_bytes - got, (size_t)1 << 20) + 1;
+        size_t want = EI_MIN(max_bytes - got, EI_MAX(got, (size_t)8192)) + 1;
         ssize_t n = read(fd, ei_buf_reserve(out, want), want);
         if (n < 0 && errno == EINTR)
             continue;

@@ -99,12 +99,8 @@ int ei_host_duck_open(struct ei_query_host *h, struct ei_error *e) {
     if (rc == 0)
         rc = ei_duck_engine_open(&o, &h->duck, e);
     free(temp);
-    duckdb_connection c = NULL;
-    if (rc != 0 || ei_host_connect(h, &c, e) != 0)
-        return -1;
-    h->functions = ei_functions_create(h);
-    rc = ei_host_text(c, "SELECT current_setting('TimeZone')", &h->time_zone, e);
-    duckdb_disconnect(&c);
+    if (rc == 0)
+        h->functions = ei_functions_create(h);
     return rc;
 }
 
@@ -115,5 +111,4 @@ void ei_host_duck_close(struct ei_query_host *h) {
     h->memo = NULL;
     ei_functions_destroy(h->functions);
     h->functions = NULL;
-    free(h->time_zone);
 }

@@ -47,7 +47,6 @@ struct ei_query_host { /* host.h */
     uint64_t incarnation, *sequence;
     void (*before_each)(void);
     struct ei_duck_engine *duck;
-    char *time_zone;      /* of this process: all tasks use it */
     struct ei_memo *memo; /* what DuckDB made of texts, what was found out about files */
     struct ei_functions *functions;
     struct ei_test_sizes test;

@@ -22,6 +22,15 @@ def rows(query):
     return CLUSTER.csv(query)[1]
 
 
+def test_patterns_find_the_files_that_duckdb_finds():
+    for name in ("a.csv", "B.csv", ".hidden.csv", "a b.csv", "a.csv.old", "a10.csv", "a2.csv", "sub.csv/x.csv", "lä.tsv"):
+        write(f"patterns/{name}", f"n\n{name}\n")
+    os.symlink("a.csv", f"{HOME}/patterns/link.txt")
+    for pattern in ("*.csv", "a*", "*", ".*", "*a*.c*v", "*.tsv", "*.txt", "./*.csv", "/a*.csv", "*/*.csv", "a?.csv"):
+        CLUSTER.check_against_oracle(f"FROM read_csv('{HOME}/patterns/{pattern}', header=true, filename=true)",
+                                     ordered=True)
+
+
 def test_json_keys_and_types_that_come_late():
     text = "".join(f'{{"n": {i}}}\n' for i in range(LATE))
     text += '{"n": 0.25, "note": "spare"}\n{"n": -1, "Note": "other"}\n'

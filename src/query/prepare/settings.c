@@ -43,16 +43,12 @@ static void put_set(struct ei_buf *sql, const char *name, const char *value) {
 }
 
 bool ei_settings_usual(const struct ei_query_host *h, const char *settings) {
-    struct ei_buf sql = {0};
-    put_set(&sql, "TimeZone", h->time_zone);
-    bool usual = strcmp(settings, sql.data) == 0;
-    ei_buf_release(&sql);
-    return usual;
+    return strcmp(settings, ei_duck_usual_settings(h->duck)) == 0;
 }
 
 int ei_settings_sql(const struct ei_prepare_input *in, char **out, struct ei_error *e) {
     struct ei_buf sql = {0};
-    put_set(&sql, "TimeZone", in->host->time_zone);
+    ei_buf_puts(&sql, ei_duck_usual_settings(in->host->duck)); /* all tasks use this time zone */
     int rc = 0;
     for (size_t i = 0; i < in->settings.count; i++) {
         const struct ei_setting *s = &in->settings.items[i];

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define MANY_COLUMNS 12 /* then optimising their casts takes longer than forbidding it */
+
 struct ei_batches {
     duckdb_connection connection;
     struct ei_duck_source *source;
@@ -16,19 +18,23 @@ struct ei_batches {
     bool has_result;
 };
 
-static char *select_sql(const struct ei_column *columns, size_t count) {
+static char *select_sql(const struct ei_duck_source *source, const struct ei_column *columns,
+                        size_t count) {
     struct ei_buf sql = {0};
     ei_buf_puts(&sql, "SELECT ");
     for (size_t i = 0; i < count; i++) {
         const char *comma = i == 0 ? "" : ", ";
-        if (columns[i].form == EI_FORM_OWN)
+        if (columns[i].form == EI_FORM_OWN && strcmp(columns[i].type, EI_TYPELESS) == 0)
+            ei_buf_printf(&sql, "%sNULL", comma);
+        else if (columns[i].form == EI_FORM_OWN)
             ei_buf_printf(&sql, "%sc%zu", comma, i);
         else if (columns[i].form == EI_FORM_TEXT)
             ei_buf_printf(&sql, "%sCAST(c%zu AS VARCHAR)", comma, i);
         else
             ei_buf_printf(&sql, "%sCAST(to_json(c%zu) AS VARCHAR)", comma, i);
     }
-    ei_buf_puts(&sql, " FROM result_rows");
+    ei_buf_puts(&sql, " FROM ");
+    ei_duck_source_call(source, &sql);
     return ei_buf_steal(&sql);
 }
 
@@ -46,8 +52,8 @@ static int bind_files(struct ei_batches *b, const struct ei_column *wanted, size
         parts[i] = (struct ei_exchange_part){f->path, {job, f->stage, f->task, f->attempt}};
     }
     struct ei_bind_options o = {.partition_count = 1};
-    int rc = ei_duck_bind_exchange(b->connection, "result_rows", columns, column_count, parts,
-                                   count, &o, &b->source, NULL, e);
+    int rc = ei_duck_bind_exchange(b->connection, NULL, columns, column_count, parts, count, &o,
+                                   &b->source, NULL, e);
     for (size_t i = 0; i < column_count; i++)
         free((char *)(uintptr_t)columns[i].name);
     free(columns);
@@ -84,9 +90,11 @@ int ei_batches_open(struct ei_query_host *h, const struct ei_column *columns, si
     if (ei_host_connect(h, &b->connection, e) != 0 ||
         (settings != NULL && !ei_settings_usual(h, settings) &&
          ei_duck_run(b->connection, settings, e) != 0) ||
+        (column_count > MANY_COLUMNS &&
+         ei_duck_run(b->connection, "PRAGMA disable_optimizer", e) != 0) ||
         bind_files(b, columns, column_count, job, files, count, e) != 0)
         return -1;
-    char *sql = select_sql(columns, column_count);
+    char *sql = select_sql(b->source, columns, column_count);
     int rc = start(b, sql, e);
     free(sql);
     return rc;
