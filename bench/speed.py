@@ -1,12 +1,15 @@
 """Parts of bench/run.py: suites of queries beside one open DuckDB, and beside other systems."""
 import contextlib
 import math
+import os
 import statistics
 import sys
 from typing import Any, Optional
+from unittest import mock
 
 import suites
 import systems
+import tpch
 from harness import FLIGHTS, Cluster, sort_key
 from test_zookeeper import free_port
 
@@ -52,7 +55,6 @@ def all_suites(options: Any) -> list[suites.Suite]:
 
 
 def tpch_and_scans(report: Any, options: Any) -> None:
-    totals = []
     for suite in all_suites(options):
         with systems.duckdb(suite) as one, systems.eider(suite) as usual, \
                 systems.eider(suite, EIDER_HOT_PERCENT="0") as cold:
@@ -67,10 +69,22 @@ def tpch_and_scans(report: Any, options: Any) -> None:
         for number, (a, b) in enumerate(zip(ours, theirs), 1):
             if a / b >= min(worst, 1.3):
                 report.add(f"{suite.name}, query {number}: {a * 1000:.0f} to {b * 1000:.0f} ms", a / b, "x", 1.3)
-        totals.append(sum(files))
-    if options.scale > 1:
-        report.add(f"TPC-H, no hot columns: a row at SF{options.scale:g} to one at SF1",
-                   totals[2] / options.scale / totals[1], "x", 1.1)
+
+
+def growth(report: Any, options: Any) -> None:
+    """Without hot columns, for which only small data has room. The large queries are asked once."""
+    if options.scale <= 1:
+        return
+    totals = []
+    for scale, runs in ((1, 3), (options.scale, 0)):
+        directory = os.path.dirname(suites.tpch_at(options.data, scale).tables["lineitem"])
+        with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="0"), Cluster(workers=2, cores=1) as cluster:
+            tpch.define(cluster, directory)
+            found = tpch.measure(cluster, directory, range(1, 23), runs)[0]
+        totals.append([sum(x) / scale for x in zip(*found.values())])
+    for what, small, large in zip(("time", "processor time", "DuckDB's time", "DuckDB's processor time"), *totals):
+        report.add(f"TPC-H: {what} for a row at SF{options.scale:g}, to SF1", large / small, "x",
+                   None if "DuckDB" in what else 1.1)
 
 
 def peers(report: Any, options: Any) -> None:

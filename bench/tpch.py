@@ -104,14 +104,16 @@ def define(cluster, directory):
 
 def measure(cluster, directory, numbers, runs, with_duckdb=True):
     """{query: (seconds of Eider, its processor seconds, the same of DuckDB)}, medians of interleaved runs
-    after a warm-up; and the most memory of an executor. Idle ones end, so each query is asked for by itself."""
+    after a warm-up, with no runs that itself; and the most memory of an executor. Idle ones end, so each query is asked for by itself."""
     found, memory = {}, 0
     for n in numbers:
         query = text_of(n)
-        got = eider_once(cluster, query)[2]
-        ours, theirs = [], []
+        first = eider_once(cluster, query)
+        memory = max(memory, peak_bytes(cluster))
+        other = duckdb_once(directory, query) if with_duckdb else (0, 0)
+        ours, theirs = ([], []) if runs else ([first], [other])
         if with_duckdb:
-            difference = same_rows(got, duckdb_once(directory, query)[2], False)
+            difference = same_rows(first[2], other[2], False)
             if difference is not None:
                 sys.exit(f"bench: TPC-H query {n}: {difference}")
         for _ in range(runs):
