@@ -61,6 +61,7 @@ def cpu_of_cluster(cluster):
 
 def duckdb_once(directory, query):
     """(seconds in a DuckDB that is open already, processor seconds of its whole process, rows)"""
+    leave_cache(directory)
     cpu = cpu_of_children()
     done = run([tool("duckdb-oracle"), "--threads", "2", "--time", views(directory) + query], timeout=900)
     if done.returncode != 0:
@@ -102,12 +103,22 @@ def define(cluster, directory):
             sys.exit(f"bench: {done.stderr}")
 
 
+def leave_cache(directory):
+    """Of data that is larger than the memory, the one who is asked second would find more there."""
+    paths = [os.path.join(directory, f"{t}.parquet") for t in TABLES]
+    if sum(map(os.path.getsize, paths)) > os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"):
+        for path in paths:
+            with open(path, "rb") as f:
+                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def measure(cluster, directory, numbers, runs, with_duckdb=True):
     """{query: (seconds of Eider, its processor seconds, the same of DuckDB)}, medians of interleaved runs
     after a warm-up, with no runs that itself; and the most memory of an executor. Idle ones end, so each query is asked for by itself."""
     found, memory = {}, 0
     for n in numbers:
         query = text_of(n)
+        leave_cache(directory)
         first = eider_once(cluster, query)
         memory = max(memory, peak_bytes(cluster))
         other = duckdb_once(directory, query) if with_duckdb else (0, 0)
