@@ -53,9 +53,15 @@ static int add_row_groups(struct ei_facts *f, size_t file, struct ei_error *e) {
     return rc;
 }
 
+/* Each task goes through the statistics of all row groups of its file: unless the cluster has slots
+ * for more, so many tasks share a file, however large it is. */
+#define SPLITS_OF_A_FILE 12
+
 static int add_pieces(struct ei_facts *f, const struct ei_rows *footers, struct ei_error *e) {
-    uint64_t target =
-        ei_facts_target(f, f->limits->min_parquet_bytes, f->limits->max_parquet_bytes);
+    uint64_t most = f->limits->max_parquet_bytes;
+    for (size_t i = 0; i < f->file_count; i++)
+        most = EI_MAX(most, f->files[i].size / SPLITS_OF_A_FILE);
+    uint64_t target = ei_facts_target(f, f->limits->min_parquet_bytes, most);
     uint64_t *ends = ei_calloc(f->file_count, sizeof *ends);
     int rc = 0;
     bool by_groups = true; /* is each row group a piece? */
