@@ -233,7 +233,7 @@ int ei_far_exists(struct ei_far *f, const char *uri, struct ei_error *e) {
 }
 
 int ei_far_read(struct ei_far *f, struct json_object *file, uint64_t at, uint64_t bytes,
-                ei_files_sink sink, void *data, struct ei_error *e) {
+                ei_http_sink sink, void *data, struct ei_error *e) {
     const char *uri = ei_files_text(file, "uri");
     if (ei_far_is_directory(file))
         return ei_fail(e, EI_INVALID, "`%s': Is a directory", uri);

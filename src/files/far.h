@@ -37,7 +37,7 @@ int ei_far_exists(struct ei_far *f, const char *uri, struct ei_error *e);
 bool ei_far_is_directory(struct json_object *file);
 /* Of the file as it was listed, or an error. */
 int ei_far_read(struct ei_far *f, struct json_object *file, uint64_t at, uint64_t bytes,
-                ei_files_sink sink, void *data, struct ei_error *e);
+                ei_http_sink sink, void *data, struct ei_error *e);
 int ei_far_get(struct ei_far *f, const char *uri, struct ei_buf *out, struct ei_error *e);
 char *ei_far_shelved(struct json_object *file, const char *secret); /* its path for tasks */
 

@@ -4,6 +4,7 @@
 #define EIDER_FILES_FILES_H
 
 #include "files/signs.h"
+#include "http/http.h"
 
 #include <json-c/json.h>
 
@@ -33,17 +34,16 @@ typedef int (*ei_files_each)(void *data, struct json_object *file, struct ei_err
 int ei_files_list(struct ei_files *f, const char *query, const char *path, ei_files_each each,
                   void *data, struct ei_error *e);
 int ei_files_keep(void *out, struct json_object *file, struct ei_error *e); /* such an `each` */
-typedef int (*ei_files_sink)(void *data, const char *bytes, size_t len, struct ei_error *e);
 int ei_files_to_fd(void *fd, const char *bytes, size_t len,
                    struct ei_error *e); /* a sink; fd: int * */
 int ei_files_to_buf(void *buf, const char *bytes, size_t len, struct ei_error *e);
 /* Of a file as it is listed with blocks=1. Right bytes or an error; another holder takes over where
  * one fails. */
 int ei_files_read(struct ei_files *f, struct json_object *file, uint64_t at, uint64_t bytes,
-                  ei_files_sink sink, void *data, struct ei_error *e);
+                  ei_http_sink sink, void *data, struct ei_error *e);
 int ei_files_read_block(struct ei_files *f, const struct ei_file_block *b, const char *signature,
                         const char *const *holders, size_t count, uint64_t at, uint64_t end,
-                        ei_files_sink sink, void *data, struct ei_error *e);
+                        ei_http_sink sink, void *data, struct ei_error *e);
 /* Of a block as a superuser has it listed: the directory of a copy on this machine that can be
  * read, for the caller to free; or NULL. */
 char *ei_files_block_here(struct json_object *block, const struct ei_file_block *b);

@@ -76,7 +76,7 @@ static int read_piece(struct ei_files *f, const char *url, size_t bytes, const c
 
 int ei_files_read_block(struct ei_files *f, const struct ei_file_block *b, const char *signature,
                         const char *const *holders, size_t count, uint64_t at, uint64_t end,
-                        ei_files_sink sink, void *data, struct ei_error *e) {
+                        ei_http_sink sink, void *data, struct ei_error *e) {
     char name[EI_BLOCK_NAME];
     struct ei_buf piece = {0};
     int rc = 0;
@@ -126,7 +126,7 @@ char *ei_files_block_here(struct json_object *block, const struct ei_file_block 
 
 /* As far as a copy on this machine goes well; workers serve the rest. */
 static int read_here(struct json_object *block, const struct ei_file_block *b, uint64_t *at,
-                     uint64_t end, ei_files_sink sink, void *data, struct ei_error *e) {
+                     uint64_t end, ei_http_sink sink, void *data, struct ei_error *e) {
     char *directory = *at < end ? ei_files_block_here(block, b) : NULL;
     struct ei_buf piece = {0};
     int rc = 0;
@@ -143,7 +143,7 @@ static int read_here(struct json_object *block, const struct ei_file_block *b, u
 }
 
 int ei_files_read(struct ei_files *f, struct json_object *file, uint64_t at, uint64_t bytes,
-                  ei_files_sink sink, void *data, struct ei_error *e) {
+                  ei_http_sink sink, void *data, struct ei_error *e) {
     struct json_object *blocks = json_object_object_get(file, "blocks");
     uint64_t begin = 0, end = at + EI_MIN(bytes, UINT64_MAX - at);
     int rc = 0;

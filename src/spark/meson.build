@@ -71,6 +71,6 @@ spark_lib = static_library('ei_spark',
   'value.c',
   'window.c',
   'write.c',
-  include_directories: inc, dependencies: [base_dep, exchange_dep, json_c_dep, cc.find_library('m')])
+  include_directories: inc, dependencies: [base_dep, wire_dep, exchange_dep, json_c_dep, cc.find_library('m')])
 spark_dep = declare_dependency(link_with: spark_lib, include_directories: inc,
-  dependencies: [base_dep, exchange_dep, json_c_dep, cc.find_library('m')])
+  dependencies: [base_dep, wire_dep, exchange_dep, json_c_dep, cc.find_library('m')])

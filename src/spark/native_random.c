@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "spark/murmur.h"
 #include "spark/native.h"
+#include "wire/messages.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -145,7 +146,7 @@ static int zero(const struct ei_native_value *args, size_t count, struct ei_nati
 }
 
 const struct ei_native EI_NATIVES_RANDOM[] = {
-    {"eider_part", "l:", zero, NULL, false},        {"eider_task", "l:", zero, NULL, false},
+    {"eider_part", "l:", zero, NULL, false},        {EI_TASK_FUNCTION, "l:", zero, NULL, false},
     {"eider_rand", "d:lll", uniform, NULL, false},  {"eider_randn", "d:lll", normal, NULL, false},
     {"eider_randstr", "s:llll", text, NULL, false}, {0},
 };
