@@ -10,8 +10,11 @@
 
 /* A row that every task reads and puts into a hash table costs more than one that is sent. */
 #define COPY_COST 3
-/* Guesses can be wrong: so many times the broadcast limit, and no more. */
+/* Guesses can be wrong: so many times the broadcast limit, or this part of a task's memory. */
 #define COPY_LIMITS 8
+#define COPY_MEMORY_PART 10
+/* A key with which a row finds so many partners must not be the only one of a join. */
+#define MANY_PARTNERS 100
 /* So few are copied in less time than another stage takes. */
 #define COPY_ROWS 100000
 
@@ -92,6 +95,12 @@ static void imply_equality(struct ei_plan_graph *g, const struct ei_plan_unit *a
     }
 }
 
+static double copy_limit(const struct ei_plan_graph *g) {
+    const struct ei_plan_env *env = g->ctx->env;
+    return (double)EI_MAX(COPY_LIMITS * env->broadcast_limit_bytes,
+                          env->slot_memory_bytes / COPY_MEMORY_PART);
+}
+
 /* Is it less work to give all of a unit to every task than to send the other one by a key, too? */
 static bool pays_to_copy(const struct ei_plan_graph *g, const struct ei_plan_unit *u,
                          const struct ei_plan_unit *other, size_t class) {
@@ -100,8 +109,7 @@ static bool pays_to_copy(const struct ei_plan_graph *g, const struct ei_plan_uni
         (u->rows <= COPY_ROWS || COPY_COST * u->rows * slots <= u->rows + other->rows))
         return true;
     bool stays = class != SIZE_MAX && other->key_class == class;
-    return !stays && bytes <= COPY_LIMITS * (double)g->ctx->env->broadcast_limit_bytes &&
-           COPY_COST * u->rows * slots <= other->rows;
+    return !stays && bytes <= copy_limit(g) && COPY_COST * u->rows * slots <= other->rows;
 }
 
 /* A stage of the different values of a column of another stage. */
@@ -128,8 +136,12 @@ static int reduce_by_keys(struct ei_plan_graph *g, const struct ei_plan_unit *sm
                           size_t small_class, struct ei_plan_unit *large, size_t large_class) {
     struct ei_plan_column_at x, y;
     double limit = (double)g->ctx->env->broadcast_limit_bytes;
-    if (!small->reduced || large->base.spread != EI_PLAN_SPLIT || small->rows * 4 > large->rows ||
-        small->rows * 9 > limit || !ei_plan_graph_column(g, small->mask, small_class, &x) ||
+    double bytes = small->rows * 9, slots = EI_MAX(g->ctx->env->slots, 1u);
+    bool pays = bytes <= limit ? small->rows * 4 <= large->rows
+                               : bytes <= copy_limit(g) / 2 &&
+                                     COPY_LIMITS * small->rows * slots <= large->rows;
+    if (!small->reduced || large->base.spread != EI_PLAN_SPLIT || !pays ||
+        !ei_plan_graph_column(g, small->mask, small_class, &x) ||
         !ei_plan_graph_column(g, large->mask, large_class, &y))
         return EI_PLAN_OK;
     const struct ei_plan_place *place = &g->places[g->first[x.leaf] + x.column];
@@ -169,6 +181,31 @@ static int shuffle(struct ei_plan_graph *g, struct ei_plan_unit *a, size_t a_cla
 /* Without a key, a side that is not far too large still goes to every task. */
 static bool can_copy(const struct ei_plan_graph *g, const struct ei_plan_unit *u) {
     return ei_plan_unit_bytes(g, u) <= 64.0 * (double)g->ctx->env->broadcast_limit_bytes;
+}
+
+/* How many values an equality of two columns compares; 0: it is none. */
+static double values_compared(const struct ei_plan_graph *g, struct json_object *e) {
+    struct ei_plan_column_at x, y;
+    return ei_plan_graph_equality(g, e, &x, &y) && x.leaf != y.leaf
+               ? ei_plan_values(g, g->class_of[g->first[x.leaf] + x.column])
+               : 0;
+}
+
+/* DuckDB orders a task's joins anew, and takes any column of a stage for its key: it would join
+ * customers and suppliers by their nation first. Beside a better key, such an equality is written
+ * as a filter. rows: of the smaller side. */
+static void hide_weak_keys(struct ei_plan_graph *g, struct ei_plan_unit *u, double rows) {
+    double best = 0;
+    for (size_t i = 0; i < ei_tree_len(u->where); i++)
+        best = EI_MAX(best, values_compared(g, ei_tree_at(u->where, i)));
+    for (size_t i = 0; i < ei_tree_len(u->where); i++) {
+        struct ei_plan_template t = {.x = ei_tree_at(u->where, i)};
+        struct json_object *filter;
+        double values = values_compared(g, t.x);
+        if (values > 0 && values * MANY_PARTNERS <= EI_MIN(rows, best) &&
+            ei_plan_instantiate(g->ctx, "coalesce(x, false)", &t, &filter) == EI_PLAN_OK)
+            json_object_array_put_idx(u->where, i, filter);
+    }
 }
 
 /* The conjuncts of several items become the join's condition, so that DuckDB prints no comma. */
@@ -240,9 +277,11 @@ static int merge(struct ei_plan_graph *g, struct ei_plan_unit *a, struct ei_plan
         ei_plan_note_copy(g, i == 0 ? a : b);
         ei_plan_note_values(g, i == 0 ? a : b);
     }
+    double fewer = EI_MIN(a->rows, b->rows);
     join_units(g, a, b);
     a->rows = rows;
     ei_plan_unit_filter(g, a);
+    hide_weak_keys(g, a, fewer);
     join_conditions(g, a);
     return EI_PLAN_OK;
 }

@@ -72,6 +72,7 @@ struct ei_plan_env {
     bool (*number)(void *ctx, const char *sql, double *out);
     uint32_t slots;                 /* task slots in the cluster now: sets partition counts */
     uint64_t broadcast_limit_bytes; /* a table up to this size is read whole by every task */
+    uint64_t slot_memory_bytes;     /* with much, more is copied to tasks; 0 = not known */
     uint64_t partition_rows;        /* of an exchange, about; 0 = the planner's own number */
     bool own_order_defaults; /* the session says what an ORDER BY without ASC or NULLS means */
 };

@@ -10,6 +10,8 @@
  */
 #define REPEATED_PART_OF_LONG 12
 #define LONG_TASK_ROWS 10000000
+/* A row costs three times as much in a hash table that no cache of a processor holds. */
+#define CACHED_ROWS 2000000
 
 static uint64_t repeated_rows(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec) {
     uint64_t rows = 0;
@@ -18,6 +20,15 @@ static uint64_t repeated_rows(const struct ei_plan_ctx *ctx, const Eider__V1__St
     for (size_t i = 0; i < spec->n_exchanges; i++)
         rows += ctx->stages[spec->exchanges[i]->stage]->spec->estimated_rows;
     return rows;
+}
+
+/* Than one for each slot. */
+static uint64_t more_tasks(uint64_t rows, uint64_t repeated, uint64_t slots) {
+    uint64_t short_ones = rows / LONG_TASK_ROWS,
+             wanted = short_ones - EI_MIN(short_ones, slots - 1);
+    uint64_t affordable =
+        rows / REPEATED_PART_OF_LONG / repeated / (repeated > CACHED_ROWS ? 3 : 1);
+    return EI_MAX(rows / REPEATED_PART / repeated, EI_MIN(wanted, affordable));
 }
 
 static bool follows(const Eider__V1__FileSlice *a, const Eider__V1__FileSlice *b) {
@@ -48,11 +59,7 @@ void ei_plan_merge_splits(const struct ei_plan_ctx *ctx, Eider__V1__StageSpec *s
     uint64_t repeated = repeated_rows(ctx, spec), slots = EI_MAX(ctx->env->slots, 1u);
     if (repeated == 0)
         return;
-    uint64_t rows = input->relation->rows;
-    uint64_t more =
-        EI_MAX(rows / REPEATED_PART / repeated,
-               EI_MIN(rows / REPEATED_PART_OF_LONG / repeated,
-                      rows / LONG_TASK_ROWS - EI_MIN(rows / LONG_TASK_ROWS, slots - 1)));
+    uint64_t more = more_tasks(input->relation->rows, repeated, slots);
     size_t old = spec->n_splits, tasks = (size_t)((slots + more) / slots * slots), count = 0;
     if (tasks >= old)
         return;

@@ -1,5 +1,6 @@
 """Broadcast or shuffle: the plan keeps both where it can only guess, and the real size decides."""
 import os
+import re
 import signal
 import threading
 import time
@@ -66,6 +67,18 @@ def test_explained():
     assert "or, if stage_" in plan and "waits for stage_" in plan, plan
     lines = [row[0] for row in CLUSTER.csv("EXPLAIN ANALYZE " + query(SMALL))[1]]
     assert any("chosen: stage" in line and "broadcast" in line for line in lines), lines
+
+
+def test_a_key_of_few_values_is_a_filter_beside_a_better_one():
+    directory = temporary()
+    for name, rows, columns in (("sales", 900000, "range % 120000 AS a, range * 7 % 120000 AS b"),
+                                ("buyers", 120000, "range AS a, nullif(range % 3, 2) AS land, md5(range::TEXT) AS x"),
+                                ("sellers", 120000, "range AS b, nullif(range % 5, 4) AS land, md5(range::TEXT) AS y")):
+        oracle_run(f"COPY (SELECT {columns} FROM range({rows})) TO '{directory}/{name}.parquet' (ROW_GROUP_SIZE 30000)")
+    text = (f"SELECT u.land, count(*), min(x), max(y) FROM '{directory}/sales.parquet' s, '{directory}/buyers.parquet' u, "
+            f"'{directory}/sellers.parquet' v WHERE s.a = u.a AND s.b = v.b AND u.land = v.land GROUP BY 1")
+    assert re.search(r"COALESCE\(\(\w+.land = \w+.land\)", CLUSTER.cli("explain", text).stdout)
+    CLUSTER.check_against_oracle(text, oracle_query=text.replace("u.land = v.land", "u.land - v.land IN (0, NULL)"))
 
 
 def test_few_groups_need_no_stage_of_their_own():

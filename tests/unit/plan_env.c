@@ -313,6 +313,10 @@ void plan_env_partition_rows(struct plan_env *p, uint64_t rows) {
     p->env.partition_rows = rows;
 }
 
+void plan_env_slot_memory(struct plan_env *p, uint64_t bytes) {
+    p->env.slot_memory_bytes = bytes;
+}
+
 void plan_env_destroy(struct plan_env *p) {
     for (size_t i = 0; i < p->count; i++) {
         ei_plan_schema_release(&p->fakes[i].relation.schema);

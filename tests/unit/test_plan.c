@@ -182,8 +182,28 @@ static void test_stages_agree(void **state) {
     plan_env_destroy(p);
 }
 
+static bool sends_lineitem(uint32_t slots, uint64_t slot_memory) {
+    struct plan_env *p = plan_env_create(TABLES, EI_ARRAY_LEN(TABLES), slots, 2 * MB);
+    plan_env_slot_memory(p, slot_memory);
+    char *plan = plan_of(p, "SELECT o_comment, l_tax FROM orders JOIN lineitem ON o_orderkey = "
+                            "l_orderkey WHERE o_orderdate < DATE '1993-01-01'");
+    bool sent = strstr(plan, "by hash of l_orderkey") != NULL;
+    assert_non_null(strstr(plan, "the result"));
+    free(plan);
+    plan_env_destroy(p);
+    return sent;
+}
+
+static void test_few_tasks_with_much_memory_get_copies(void **state) {
+    (void)state;
+    assert_false(sends_lineitem(2, 8000 * MB));
+    assert_true(sends_lineitem(2, 200 * MB));
+    assert_true(sends_lineitem(64, 8000 * MB));
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_golden_plans),
-                                       cmocka_unit_test(test_stages_agree)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_golden_plans), cmocka_unit_test(test_stages_agree),
+        cmocka_unit_test(test_few_tasks_with_much_memory_get_copies)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

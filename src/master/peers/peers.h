@@ -83,7 +83,8 @@ size_t ei_nodes_count(const struct ei_master *m);
 struct ei_peer *ei_node_at(const struct ei_master *m, size_t i);
 struct ei_peer *ei_peer_named(const struct ei_master *m, enum ei_role role, const char *name);
 struct ei_peer *ei_peer_by_node(const struct ei_master *m, uint64_t node);
-uint32_t ei_peers_cores(const struct ei_master *m); /* task slots of all live workers */
+uint32_t ei_peers_cores(const struct ei_master *m);       /* task slots of all live workers */
+uint64_t ei_peers_slot_memory(const struct ei_master *m); /* the least of theirs; 0 without any */
 /* So long after its last word a worker may still run programs that may not run twice. */
 int64_t ei_lease_us(const struct ei_master *m);
 void ei_peer_remove(struct ei_master *m, struct ei_peer *p); /* a lost one: nobody lists it */

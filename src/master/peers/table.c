@@ -39,6 +39,13 @@ uint32_t ei_peers_cores(const struct ei_master *m) {
     return cores;
 }
 
+uint64_t ei_peers_slot_memory(const struct ei_master *m) {
+    uint64_t least = UINT64_MAX;
+    for (size_t i = 0; i < ei_nodes_count(m); i++)
+        least = EI_MIN(least, ei_node_at(m, i)->memory_bytes / ei_node_at(m, i)->cores);
+    return least == UINT64_MAX ? 0 : least;
+}
+
 void ei_peer_clear_processes(struct ei_peer *p) {
     for (size_t i = 0; i < p->process_count; i++) {
         free(p->processes[i].role);

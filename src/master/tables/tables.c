@@ -161,6 +161,7 @@ static void on_list(struct ei_session *l, const struct ei_message *msg) {
     ei_rights_excerpt(&l->master->state, &who, &rules);
     reply.version = s->version;
     reply.slots = ei_peers_cores(l->master);
+    reply.slot_memory_bytes = ei_peers_slot_memory(l->master);
     for (size_t i = 0; i < s->table_count; i++) {
         eider__v1__catalog_entry__init(&entries[i]);
         entries[i].name = s->tables[i].name;

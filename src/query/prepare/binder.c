@@ -683,6 +683,8 @@ void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env) {
                                 .own_order_defaults = ei_settings_order_defaults(b->in)};
     if (b->in->host->test.broadcast_limit_bytes > 0)
         env->broadcast_limit_bytes = b->in->host->test.broadcast_limit_bytes;
+    else if (b->in->catalog != NULL)
+        env->slot_memory_bytes = b->in->catalog->slot_memory_bytes;
     env->slots = b->in->catalog == NULL ? 1 : EI_MAX(b->in->catalog->slots, 1);
 }
 

@@ -42,8 +42,10 @@ char *ei_plans_question(const struct ei_binder *b, const char *sql, const char *
     char sum[65];
     if (ei_binder_looks(b))
         return NULL;
-    ei_buf_printf(&all, "%u %zu ", in->catalog == NULL ? 0 : in->catalog->slots,
-                  in->settings.count);
+    if (in->catalog != NULL)
+        ei_buf_printf(&all, "%u %llu ", in->catalog->slots,
+                      (unsigned long long)in->catalog->slot_memory_bytes);
+    ei_buf_printf(&all, "%zu ", in->settings.count);
     put_text(&all, sql);
     put_text(&all, named);
     put_text(&all, in->directory);
