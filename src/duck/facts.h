@@ -167,8 +167,10 @@ bool ei_facts_recall(struct ei_facts *f, const char *question);
 /* ---- facts_ranges.c ---- */
 
 /* Fills ranges and apart; joins pieces that have to stay together. by_groups: each row group of the
- * files is a piece of its own. */
-int ei_facts_ranges(struct ei_facts *f, uint64_t target_bytes, bool by_groups, struct ei_error *e);
+ * files is a piece of its own. *groups stays, or is for ei_facts_bound_splits and then for free. */
+int ei_facts_ranges(struct ei_facts *f, uint64_t target_bytes, bool by_groups, char **groups,
+                    struct ei_error *e);
+void ei_facts_bound_splits(struct ei_facts *f, char *groups); /* by the column that is apart */
 
 /* ---- facts_split.c ---- */
 

@@ -75,10 +75,14 @@ static int add_pieces(struct ei_facts *f, const struct ei_rows *footers, struct 
         by_groups = by_groups && f->piece_count == ei_rows_number(footers, i, 2) + before;
         before = f->piece_count;
     }
+    char *groups = NULL;
     if (rc == 0)
-        rc = ei_facts_ranges(f, target, by_groups, e);
-    if (rc == 0)
+        rc = ei_facts_ranges(f, target, by_groups, &groups, e);
+    if (rc == 0) {
         ei_facts_pack(f, target, ends);
+        ei_facts_bound_splits(f, groups);
+    }
+    free(groups);
     free(ends);
     return rc;
 }

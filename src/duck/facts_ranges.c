@@ -12,10 +12,12 @@
 #include <string.h>
 #include <strings.h>
 
-#define FILES_MAX 200 /* the footers of more take too long to read once more */
+#define FILES_MAX 200    /* the footers of more take too long to read once more */
+#define EXACT_MAX 0x1p53 /* below it a DOUBLE holds every integer */
 
 /* A row for each column: its name, least and greatest value; is it apart; the row groups, counted
- * through all files, that share a value with the next one. Only integers, dates and times can be
+ * through all files, that share a value with the next one; rows, least and greatest value of each.
+ * Only integers, dates and times can be
  * apart: others are not told exactly, and integers are still in order as DOUBLE. */
 static int query(struct ei_facts *f, struct ei_rows *out, struct ei_error *e) {
     struct ei_buf sql = {0};
@@ -26,6 +28,7 @@ static int query(struct ei_facts *f, struct ei_rows *out, struct ei_error *e) {
         ei_buf_sql_string(&sql, f->files[i].path);
     }
     ei_buf_puts(&sql, "], file_name), row_group_id) - 1 AS place, file_name, "
+                      "row_group_num_rows AS rows, "
                       "type IN ('INT32', 'INT64') AND coalesce(stats_null_count, 1) = 0 AS exact");
     for (int most = 0; most < 2; most++)
         ei_buf_printf(&sql,
@@ -41,7 +44,9 @@ static int query(struct ei_facts *f, struct ei_rows *out, struct ei_error *e) {
                 "SELECT name, min(least), max(most), count(least) = count(*) AND count(most) = "
                 "count(*), bool_and(exact AND (next IS NULL OR most < next OR (most = next AND "
                 "file_name = next_file))), string_agg(place, ' ' ORDER BY place) FILTER (most = "
-                "next) FROM pairs GROUP BY column_id, name ORDER BY column_id");
+                "next), string_agg(concat_ws(' ', rows, least, most), ' ' ORDER BY place) FILTER "
+                "(exact AND coalesce(most <= next, true)) FROM pairs GROUP BY column_id, name "
+                "ORDER BY column_id");
     int rc = ei_rows_query(f->c, sql.data, out, e);
     ei_buf_release(&sql);
     return rc;
@@ -58,6 +63,14 @@ static size_t column_of(const struct ei_facts *f, const char *name) {
     while (i < f->out->input->n_columns && strcmp(f->out->input->columns[i]->name, name) != 0)
         i++;
     return i;
+}
+
+/* A directory NAME=VALUE counts for more than the file's own column. */
+static bool is_in_path(const struct ei_facts *f, const char *name) {
+    char *key = ei_asprintf("/%s=", name);
+    bool found = strcasestr(f->files[0].path, key) != NULL;
+    free(key);
+    return found;
 }
 
 /* Makes one piece of those that share a value. False, with nothing changed: some would be much
@@ -99,7 +112,40 @@ static bool is_apart(struct ei_facts *f, const struct ei_rows *rows, size_t i,
            (places == NULL || (by_groups && join_pieces(f, places, target_bytes)));
 }
 
-int ei_facts_ranges(struct ei_facts *f, uint64_t target_bytes, bool by_groups, struct ei_error *e) {
+static bool is_integer(const char *type) {
+    return strcmp(type, "BIGINT") == 0 || strcmp(type, "INTEGER") == 0;
+}
+
+/* Takes the split's row groups off the list. */
+static bool bound(Eider__V1__Split *split, char **groups) {
+    double rows = 0, least = EXACT_MAX, most = -EXACT_MAX;
+    for (size_t i = 0; i < split->n_slices; i++) {
+        const Eider__V1__FileSlice *s = split->slices[i];
+        rows += (double)(s->end > 0 ? s->end - s->begin : s->rows);
+    }
+    while (rows > 0 && **groups != '\0') {
+        rows -= strtod(*groups, groups);
+        double low = strtod(*groups, groups), high = strtod(*groups, groups);
+        if (!(low > -EXACT_MAX && high < EXACT_MAX))
+            return false;
+        least = EI_MIN(least, low);
+        most = EI_MAX(most, high);
+    }
+    split->least = (int64_t)least;
+    split->most = (int64_t)most;
+    return rows == 0;
+}
+
+void ei_facts_bound_splits(struct ei_facts *f, char *groups) {
+    bool all = groups != NULL;
+    for (size_t i = 0; all && i < f->out->split_count; i++)
+        all = bound(f->out->splits[i], &groups);
+    for (size_t i = 0; all && *groups == '\0' && i < f->out->split_count; i++)
+        f->out->splits[i]->bounded = true;
+}
+
+int ei_facts_ranges(struct ei_facts *f, uint64_t target_bytes, bool by_groups, char **groups,
+                    struct ei_error *e) {
     size_t columns = f->out->input->n_columns;
     struct ei_rows rows;
     if (f->file_count > FILES_MAX || f->out->bytes < f->limits->min_parquet_bytes)
@@ -111,12 +157,15 @@ int ei_facts_ranges(struct ei_facts *f, uint64_t target_bytes, bool by_groups, s
         f->out->ranges[i] = (struct ei_range){.least = 1, .most = 0};
     for (size_t i = 0; i < rows.row_count; i++) {
         size_t column = column_of(f, ei_rows_at(&rows, i, 0));
-        if (column == columns || !is_true(&rows, i, 3))
+        if (column == columns || !is_true(&rows, i, 3) || is_in_path(f, ei_rows_at(&rows, i, 0)))
             continue;
         f->out->ranges[column] = (struct ei_range){strtod(ei_rows_at(&rows, i, 1), NULL),
                                                    strtod(ei_rows_at(&rows, i, 2), NULL)};
-        if (f->out->apart == 0 && is_apart(f, &rows, i, target_bytes, by_groups))
-            f->out->apart = column + 1;
+        if (f->out->apart > 0 || !is_apart(f, &rows, i, target_bytes, by_groups))
+            continue;
+        f->out->apart = column + 1;
+        if (is_integer(f->out->input->columns[column]->type))
+            *groups = ei_strdup(ei_rows_at(&rows, i, 6));
     }
     ei_rows_release(&rows);
     return 0;

@@ -350,6 +350,15 @@ static void put_slice(const struct ei_duck_source *s, const struct ei_bind_optio
     ei_buf_printf(sql, ") >> 32) & %u = %u", o->slices - 1, o->slice);
 }
 
+static void put_bounds(const struct ei_duck_source *s, const struct ei_bind_options *o,
+                       struct ei_buf *sql) {
+    if (o->bounded_column == 0 || o->bounded_column > s->column_count)
+        return;
+    ei_buf_puts(sql, " AND ");
+    ei_buf_sql_ident(sql, s->column_names[o->bounded_column - 1]);
+    ei_buf_printf(sql, " BETWEEN %" PRId64 " AND %" PRId64, o->least, o->most);
+}
+
 /* Columns of no type travel as integers, which text is not compared with: the view has them again.
  */
 static void put_typeless(const struct ei_duck_source *s, const struct ei_duck_column *columns,
@@ -393,6 +402,7 @@ static int create_view(struct ei_duck_source *s, const struct ei_duck_column *co
         ei_buf_puts(&sql, " WHERE eider_row(");
         ei_buf_sql_ident(&sql, s->column_names[plain_column(s)]);
         ei_buf_putc(&sql, ')');
+        put_bounds(s, o, &sql);
     } else if (o->slices > 0) {
         put_slice(s, o, &sql);
     }

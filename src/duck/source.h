@@ -26,6 +26,9 @@ struct ei_bind_options {
      * MB and 100,000 rows a temporary table stands behind the view: DuckDB then has statistics and
      * joins in a better order. */
     bool whole;
+    /* With `whole`, and from 1: only rows whose value in this column is between the two. */
+    uint32_t bounded_column;
+    int64_t least, most;
     /* slices > 0: only rows whose keys hash to this one of so many, a power of two. */
     uint32_t slice, slices;
     const uint32_t *key_columns;

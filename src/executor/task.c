@@ -127,6 +127,11 @@ static int bind_exchange(struct task *t, const Eider__V1__ExchangeInput *in,
         o.whole = has_others(t->m->spec) && (partitions == 1 || in->whole);
         o.slices = 0;
     }
+    if (t->m->split != NULL && t->m->split->bounded) {
+        o.bounded_column = in->bounded_column;
+        o.least = t->m->split->least;
+        o.most = t->m->split->most;
+    }
     struct ei_duck_column *columns = ei_calloc(in->n_columns + 1, sizeof *columns);
     for (size_t i = 0; i < in->n_columns; i++)
         columns[i] = (struct ei_duck_column){in->columns[i]->name, in->columns[i]->type};

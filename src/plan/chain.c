@@ -157,6 +157,7 @@ static int reduce_by_keys(struct ei_plan_graph *g, const struct ei_plan_unit *sm
     ei_tree_set(query, "from_table", ei_tree_table(input, input));
     struct json_object *column = ei_tree_column(leaf->alias, leaf->columns.columns[y.column].name);
     json_object_array_add(large->where, ei_tree_in(column, query));
+    ei_plan_follow(g, large, large_class, (struct ei_plan_place){input, place->column});
     large->rows = EI_MIN(large->rows, small->rows * 4);
     return status;
 }
@@ -248,6 +249,16 @@ static void join_units(struct ei_plan_graph *g, struct ei_plan_unit *a, struct e
     b->alive = false;
 }
 
+static int copy_for(struct ei_plan_graph *g, struct ei_plan_unit *small,
+                    const struct ei_plan_unit *large) {
+    struct ei_plan_column_at at;
+    int status = ei_plan_unit_cut(g, small, SIZE_MAX);
+    for (size_t class = 0; status == EI_PLAN_OK && class < g->columns; class ++)
+        if (g->class_of[class] == class && ei_plan_graph_column(g, small->mask, class, &at))
+            ei_plan_follow(g, large, class, g->places[g->first[at.leaf] + at.column]);
+    return status;
+}
+
 /* Joins b into a; b is gone then. */
 static int merge(struct ei_plan_graph *g, struct ei_plan_unit *a, struct ei_plan_unit *b) {
     bool connected;
@@ -261,7 +272,7 @@ static int merge(struct ei_plan_graph *g, struct ei_plan_unit *a, struct ei_plan
         if (together)
             status = EI_PLAN_OK;
         else if (pays_to_copy(g, small, large, class))
-            status = ei_plan_unit_cut(g, small, SIZE_MAX);
+            status = copy_for(g, small, large);
         else if (class != SIZE_MAX)
             status = shuffle(g, a, class, b, class, true);
         else if (can_copy(g, small))
@@ -310,8 +321,12 @@ static int place_sides(struct ei_plan_graph *g, struct ei_plan_unit *u, struct e
         return EI_PLAN_OK;
     bool key = join_key(g, t, &x, &y);
     size_t class = key ? g->class_of[g->first[x.leaf] + x.column] : SIZE_MAX;
-    if (pays_to_copy(g, r, u, class) || (!key && can_copy(g, r)))
-        return ei_plan_unit_cut(g, r, SIZE_MAX);
+    if (pays_to_copy(g, r, u, class) || (!key && can_copy(g, r))) {
+        int status = ei_plan_unit_cut(g, r, SIZE_MAX);
+        if (status == EI_PLAN_OK && key)
+            ei_plan_follow(g, u, class, g->places[g->first[y.leaf] + y.column]);
+        return status;
+    }
     if (!key)
         return ei_plan_whole(g->ctx, "%s JOIN of large tables without a shared key", t->type);
     return shuffle(g, u, class, r, g->class_of[g->first[y.leaf] + y.column], false);

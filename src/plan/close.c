@@ -70,7 +70,8 @@ static void add_whole_table(Eider__V1__StageSpec *spec, const struct ei_plan_inp
     spec->n_whole_tables = spec->n_whole_splits = n + 1;
 }
 
-static void add_exchange(Eider__V1__StageSpec *spec, const struct ei_plan_input *input) {
+static void add_exchange(Eider__V1__StageSpec *spec, const struct ei_plan_input *input,
+                         const char *split_input) {
     size_t n = spec->n_exchanges;
     spec->exchanges = ei_realloc(spec->exchanges, (n + 1) * sizeof *spec->exchanges);
     Eider__V1__ExchangeInput *exchange = ei_malloc(sizeof *exchange);
@@ -78,6 +79,8 @@ static void add_exchange(Eider__V1__StageSpec *spec, const struct ei_plan_input 
     exchange->name = ei_strdup(input->name);
     exchange->stage = input->stage;
     exchange->columns = columns_of(input->schema, &exchange->n_columns);
+    if (input->follows != NULL && split_input != NULL && strcmp(input->follows, split_input) == 0)
+        exchange->bounded_column = input->follows_by + 1;
     spec->exchanges[n] = exchange;
     spec->n_exchanges = n + 1;
 }
@@ -91,7 +94,7 @@ static bool collect_input(void *arg, struct json_object *node) {
         return true;
     ei_tree_set(c->seen, input->name, json_object_new_boolean(true));
     if (input->relation == NULL)
-        add_exchange(c->spec, input);
+        add_exchange(c->spec, input, c->split_input);
     else if (c->split_input != NULL && strcmp(c->split_input, input->name) == 0)
         add_split_table(c->spec, input);
     else

@@ -79,8 +79,10 @@ static void put_inputs(struct ei_buf *text, const struct ei_plan_ctx *ctx,
     for (size_t i = 0; i < s->n_exchanges; i++) {
         const Eider__V1__StageSpec *producer = job->stages[s->exchanges[i]->stage];
         const char *how = "all rows";
-        if (s->exchanges[i]->whole ||
-            producer->output == EIDER__V1__DISTRIBUTION__DISTRIBUTION_BROADCAST)
+        if (s->exchanges[i]->bounded_column > 0)
+            how = "in every task the rows whose keys its split can have";
+        else if (s->exchanges[i]->whole ||
+                 producer->output == EIDER__V1__DISTRIBUTION__DISTRIBUTION_BROADCAST)
             how = "all rows in every task";
         else if (producer->output == EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH)
             how = s->exchanges[i]->divisible ? "a partition a task, a large one in pieces"

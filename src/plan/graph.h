@@ -131,6 +131,12 @@ void ei_plan_note_copy(struct ei_plan_graph *g, const struct ei_plan_unit *small
  * only. With more, the key that leaves least filters the large unit by itself, beside the join. */
 void ei_plan_imply_keys(struct ei_plan_graph *g, struct ei_plan_unit *u);
 
+/* ---- follow.c ---- */
+/* `copy` is a column of a stage that this graph has made, whose rows count for `large` only where
+ * it equals the columns of `class`. */
+void ei_plan_follow(struct ei_plan_graph *g, const struct ei_plan_unit *large, size_t class,
+                    struct ei_plan_place copy);
+
 /* ---- chain.c ---- */
 /* Joins of a block with `least` or more large tables, whatever their keys. *taken false: not for
  * this. */

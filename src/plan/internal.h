@@ -28,6 +28,8 @@ struct ei_plan_input {
     const struct ei_plan_relation *relation; /* or NULL: a stage's output */
     uint32_t stage;
     const struct ei_plan_schema *schema;
+    const char *follows; /* or NULL: beside splits of this input, their bounds hold for... */
+    uint32_t follows_by; /* ... this column (follow.c) */
 };
 
 struct ei_plan_stage;

@@ -12,13 +12,15 @@
 #define LONG_TASK_ROWS 10000000
 /* A row costs three times as much in a hash table that no cache of a processor holds. */
 #define CACHED_ROWS 2000000
+#define PASSED_OVER_PART 16 /* of a row's cost, where it is only read and left out */
 
 static uint64_t repeated_rows(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec) {
     uint64_t rows = 0;
     for (size_t i = 0; i < spec->n_whole_tables; i++)
         rows += ei_plan_input_find(ctx, spec->whole_tables[i]->name)->relation->rows;
     for (size_t i = 0; i < spec->n_exchanges; i++)
-        rows += ctx->stages[spec->exchanges[i]->stage]->spec->estimated_rows;
+        rows += ctx->stages[spec->exchanges[i]->stage]->spec->estimated_rows /
+                (spec->exchanges[i]->bounded_column > 0 ? PASSED_OVER_PART : 1);
     return rows;
 }
 
@@ -50,6 +52,9 @@ static void append(Eider__V1__Split *a, Eider__V1__Split *b) {
             a->slices[a->n_slices++] = b->slices[i];
         }
     }
+    a->least = EI_MIN(a->least, b->least);
+    a->most = EI_MAX(a->most, b->most);
+    a->bounded = a->bounded && b->bounded;
     b->n_slices = 0;
     eider__v1__split__free_unpacked(b, NULL);
 }

@@ -75,7 +75,8 @@ def test_a_key_of_few_values_is_a_filter_beside_a_better_one():
                                 ("buyers", 120000, "range AS a, nullif(range % 3, 2) AS land, md5(range::TEXT) AS x"),
                                 ("sellers", 120000, "range AS b, nullif(range % 5, 4) AS land, md5(range::TEXT) AS y")):
         oracle_run(f"COPY (SELECT {columns} FROM range({rows})) TO '{directory}/{name}.parquet' (ROW_GROUP_SIZE 30000)")
-    text = (f"SELECT u.land, count(*), min(x), max(y) FROM '{directory}/sales.parquet' s, '{directory}/buyers.parquet' u, "
+    text = (f"SELECT u.land, count(*), min(x), max(y) FROM '{directory}/sales.parquet' s, "
+            f"'{directory}/buyers.parquet' u, "
             f"'{directory}/sellers.parquet' v WHERE s.a = u.a AND s.b = v.b AND u.land = v.land GROUP BY 1")
     assert re.search(r"COALESCE\(\(\w+.land = \w+.land\)", CLUSTER.cli("explain", text).stdout)
     CLUSTER.check_against_oracle(text, oracle_query=text.replace("u.land = v.land", "u.land - v.land IN (0, NULL)"))
@@ -87,7 +88,8 @@ def test_few_groups_need_no_stage_of_their_own():
     oracle_run(f"COPY (SELECT range AS v, md5(range::VARCHAR) AS s FROM range(1000000)) TO '{directory}/t.parquet'")
     with mock.patch.dict(os.environ, EIDER_TEST_PARTITION_ROWS="0"), Cluster(workers=2, cores=1) as cluster:
         for key, at_once in (("v % 700", True), ("s", False)):
-            text = f"SELECT {key} AS k, sum(v) AS n FROM '{directory}/t.parquet' GROUP BY k ORDER BY n DESC LIMIT 5 OFFSET 2"
+            text = (f"SELECT {key} AS k, sum(v) AS n FROM '{directory}/t.parquet' "
+                    "GROUP BY k ORDER BY n DESC LIMIT 5 OFFSET 2")
             cluster.check_against_oracle(text, ordered=True)
             stages = cluster.rest("GET", f"/v1/jobs/{cluster.sql(text).job}")[1]["stages"]
             assert len(stages) == 3 and (stages[1]["tasks"] == 0) == at_once, stages

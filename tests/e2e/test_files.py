@@ -23,7 +23,7 @@ def rows(query):
 
 
 def test_patterns_find_the_files_that_duckdb_finds():
-    for name in ("a.csv", "B.csv", ".hidden.csv", "a b.csv", "a.csv.old", "a10.csv", "a2.csv", "sub.csv/x.csv", "lä.tsv"):
+    for name in ("a.csv", "B.csv", ".hidden.csv", "a b.csv", "a.csv.old", "a10.csv", "a2.csv", "d.csv/x.csv", "ä.tsv"):
         write(f"patterns/{name}", f"n\n{name}\n")
     os.symlink("a.csv", f"{HOME}/patterns/link.txt")
     for pattern in ("*.csv", "a*", "*", ".*", "*a*.c*v", "*.tsv", "*.txt", "./*.csv", "/a*.csv", "*/*.csv", "a?.csv"):
