@@ -88,6 +88,14 @@ def worker_pid(cluster, name):
     return wait_until(lambda: sum(p["pid"] for p in cluster.recorded() if p["name"] == name), 10, f"{name} runs")
 
 
+def lose(cluster, *names):
+    """Those that are started in their places do not know of them: for the others see test_heirs.py."""
+    pids = [worker_pid(cluster, name) for name in names]
+    for name in names:
+        os.unlink(os.path.join(cluster.directory, name, "results", "life"))
+    kill(pids)
+
+
 # ---- a worker's outputs die with it --------------------------------------------------------------------
 
 def test_outputs_of_a_dead_worker_are_made_again_exactly():
@@ -97,7 +105,7 @@ def test_outputs_of_a_dead_worker_are_made_again_exactly():
         number = document["id"]
         lost = {t["task"] for t in tasks(cluster, number, 0) if t["worker"] == "worker-1"}
         assert 0 < len(lost) < document["stages"][0]["tasks"], "both workers must have outputs"
-        kill([worker_pid(cluster, "worker-1")])
+        lose(cluster, "worker-1")
         wait_until(lambda: job(cluster, number)["stages"][0]["done"] < document["stages"][0]["tasks"] or
                    job(cluster, number)["stages"][0]["retries"] > 0, 2, "the outputs are known to be lost")
         finish(process, SLOW_END)
@@ -111,7 +119,7 @@ def test_a_lost_host_costs_one_round():
     with Cluster(workers=3) as cluster:
         process = start(cluster, SLOW_END)
         number = in_last_stage(cluster)["id"]
-        kill([worker_pid(cluster, "worker-1"), worker_pid(cluster, "worker-2")])
+        lose(cluster, "worker-1", "worker-2")
         finish(process, SLOW_END)
         stage = job(cluster, number)["stages"][0]
         assert stage["recomputations"] == 1, f"{stage['recomputations']} rounds"
@@ -122,11 +130,11 @@ def test_loss_during_the_recovery():
     with Cluster(workers=3) as cluster:
         process = start(cluster, SLOW_END)
         number = in_last_stage(cluster)["id"]
-        kill([worker_pid(cluster, "worker-1")])
+        lose(cluster, "worker-1")
         wait_until(lambda: job(cluster, number)["stages"][0]["retries"] > 0, 5, "the recovery begins")
-        kill([worker_pid(cluster, "worker-2")])
+        lose(cluster, "worker-2")
         time.sleep(0.4)
-        kill([worker_pid(cluster, "worker-3")])
+        lose(cluster, "worker-3")
         finish(process, SLOW_END)
         cluster.wait_no_task_files()
 

@@ -541,7 +541,8 @@ def test_gateway_killed():
         for place, code, text, statement in (
                 (folder, 0, f"Count\n{n}\n", f"COPY ({SLOW}) TO '{folder}/x' (FORMAT parquet)"),
                 (tables, 0, f"Count\n{n}\n", f"INSERT INTO t {SLOW}"),
-                (folder, 1, "", f"COPY (SELECT error('no') FROM ({SLOW}) WHERE id = {n - 1}) TO '{folder}/y.csv'")):
+                (folder, 1, "", f"COPY (SELECT error('no') FROM ({SLOW}) WHERE id + length(h) = {n + 31}) "
+                                f"TO '{folder}/y.csv'")):
             process = cluster.start("sql", "-o", "csv", statement)
             wait_until(lambda place=place: hidden(place), 10, "the tasks write")
             cluster.kill("gateway")
