@@ -4,10 +4,7 @@
  *
  * A stage gets the second way if it reads two hash exchanges, nobody else reads the larger one, and
  * its rows may be divided in any way (divide.c): then they may as well be divided as they come. The
- * text is the stage's own, with the larger side's text in the place of its exchange.
- *
- * Likewise the one task that gathers the result does the work of the stage before, too, if that
- * turns out to be so little that one task would get all of it. */
+ * text is the stage's own, with the larger side's text in the place of its exchange. */
 #include "plan/internal.h"
 
 #include <stdlib.h>
@@ -77,19 +74,23 @@ static bool put_text(void *arg, struct json_object *node) {
     return false;
 }
 
-/* The reader's text with that of its input `left_out`, spread as `f`; all of stage `small` is read.
- */
-static Eider__V1__StageSpec *other_way(struct ei_plan_ctx *ctx, const struct ei_plan_stage *reader,
-                                       struct ei_plan_frag f, uint32_t small,
-                                       const Eider__V1__ExchangeInput *left_out) {
-    f.tree = ei_plan_own(ctx, ei_tree_copy(reader->frag.tree));
-    f.again = reader->frag.again;
-    f.rows = reader->frag.rows;
-    struct placing p = {.input = left_out->name, .stage = ctx->stages[left_out->stage]};
+static Eider__V1__StageSpec *other_way(struct ei_plan_ctx *ctx, const struct ei_plan_stage *join,
+                                       const Eider__V1__ExchangeInput *small,
+                                       const Eider__V1__ExchangeInput *large) {
+    const struct ei_plan_stage *from = ctx->stages[large->stage];
+    struct ei_plan_frag f = from->frag;
+    f.tree = ei_plan_own(ctx, ei_tree_copy(join->frag.tree));
+    f.again = join->frag.again;
+    f.rows = join->frag.rows;
+    struct placing p = {.input = large->name, .stage = from};
     ei_tree_walk(f.tree, put_text, &p);
-    Eider__V1__StageSpec *spec = p.done ? ei_plan_respec(ctx, reader, &f) : NULL;
+    if (!p.done)
+        return NULL;
+    f.what = ei_asprintf("%s, broadcast", join->spec->name);
+    Eider__V1__StageSpec *spec = ei_plan_respec(ctx, join, &f);
+    free(f.what);
     for (size_t i = 0; spec != NULL && i < spec->n_exchanges; i++)
-        if (spec->exchanges[i]->stage == small) {
+        if (spec->exchanges[i]->stage == small->stage) {
             spec->exchanges[i]->whole = true;
             spec->exchanges[i]->divisible = false;
         }
@@ -112,66 +113,33 @@ static uint64_t most_bytes(const struct ei_plan_ctx *ctx, const struct ei_plan_s
     return (uint64_t)EI_MAX(limit, EI_MIN(worth, WORTH_LIMITS * limit));
 }
 
-static void offer(struct ei_plan_ctx *ctx, Eider__V1__StageSpec *s, Eider__V1__StageSpec *way,
-                  uint32_t decider, uint64_t bytes, uint32_t unneeded) {
-    Eider__V1__StageAlternative *other = s->alternative = ei_malloc(sizeof *other);
-    eider__v1__stage_alternative__init(other);
-    other->stage = way;
-    other->decider = decider;
-    other->most_bytes = bytes;
-    other->unneeded = ei_malloc(sizeof *other->unneeded);
-    other->unneeded[0] = unneeded;
-    other->n_unneeded = 1;
-    wait_for(ctx->stages[unneeded]->spec, decider);
-    wait_for(s, decider);
-}
-
 static bool try_pair(struct ei_plan_ctx *ctx, struct ei_plan_stage *join,
                      const Eider__V1__ExchangeInput *small, const Eider__V1__ExchangeInput *large) {
-    const struct ei_plan_stage *from = ctx->stages[large->stage];
     if (small->stage > large->stage || !large->divisible ||
-        !is_open(ctx, ctx->stages[small->stage], from))
+        !is_open(ctx, ctx->stages[small->stage], ctx->stages[large->stage]))
         return false;
-    struct ei_plan_frag f = from->frag;
-    f.what = ei_asprintf("%s, broadcast", join->spec->name);
-    Eider__V1__StageSpec *way = other_way(ctx, join, f, small->stage, large);
-    free(f.what);
-    if (way != NULL)
-        offer(ctx, join->spec, way, small->stage, most_bytes(ctx, from, way->tasks), large->stage);
-    return way != NULL;
-}
-
-static bool reads_one_stage(const Eider__V1__StageSpec *s) {
-    return s->n_exchanges == 1 && s->n_tables + s->n_whole_tables == 0;
-}
-
-static void try_at_once(struct ei_plan_ctx *ctx, struct ei_plan_stage *last) {
-    const Eider__V1__ExchangeInput *x = last->spec->exchanges[0];
-    const struct ei_plan_stage *before = ctx->stages[x->stage];
-    if (before->frag.spread != EI_PLAN_HASH || !reads_one_stage(before->spec) ||
-        before->spec->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_GATHER ||
-        ei_plan_has_numbers(before->frag.tree) || readers_of(ctx, x->stage) != 1)
-        return;
-    uint32_t source = before->spec->exchanges[0]->stage;
-    struct ei_plan_frag f = last->frag;
-    f.what = ei_asprintf("%s, %s", before->spec->name, last->spec->name);
-    Eider__V1__StageSpec *way = other_way(ctx, last, f, source, x);
-    free(f.what);
-    if (way != NULL && reads_one_stage(way))
-        offer(ctx, last->spec, way, source, before->spec->coalesce_bytes, x->stage);
-    else if (way != NULL) /* it is named twice */
-        eider__v1__stage_spec__free_unpacked(way, NULL);
+    Eider__V1__StageSpec *way = other_way(ctx, join, small, large);
+    if (way == NULL)
+        return false;
+    Eider__V1__StageAlternative *other = ei_malloc(sizeof *other);
+    eider__v1__stage_alternative__init(other);
+    other->stage = way;
+    other->decider = small->stage;
+    other->most_bytes = most_bytes(ctx, ctx->stages[large->stage], way->tasks);
+    other->unneeded = ei_malloc(sizeof *other->unneeded);
+    other->unneeded[0] = large->stage;
+    other->n_unneeded = 1;
+    join->spec->alternative = other;
+    wait_for(ctx->stages[large->stage]->spec, small->stage);
+    return true;
 }
 
 void ei_plan_alternatives(struct ei_plan_ctx *ctx) {
     for (size_t i = 0; i < ctx->stage_count; i++) {
-        struct ei_plan_stage *s = ctx->stages[i];
+        struct ei_plan_stage *join = ctx->stages[i];
         const Eider__V1__ExchangeInput *x[2];
-        if (i + 1 == ctx->stage_count && s->frag.spread == EI_PLAN_SINGLE &&
-            reads_one_stage(s->spec))
-            try_at_once(ctx, s);
-        else if (s->frag.spread == EI_PLAN_HASH && two_inputs(ctx, s->spec, x) &&
-                 !try_pair(ctx, s, x[0], x[1]))
-            (void)try_pair(ctx, s, x[1], x[0]);
+        if (join->frag.spread == EI_PLAN_HASH && two_inputs(ctx, join->spec, x) &&
+            !try_pair(ctx, join, x[0], x[1]))
+            (void)try_pair(ctx, join, x[1], x[0]);
     }
 }

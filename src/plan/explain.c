@@ -99,16 +99,15 @@ static void put_inputs(struct ei_buf *text, const struct ei_plan_ctx *ctx,
 
 static void put_choice(struct ei_buf *text, const Eider__V1__StageSpec *s) {
     for (size_t i = 0; i < s->n_needs; i++)
-        if (s->alternative == NULL || s->needs[i] != s->alternative->decider)
-            ei_buf_printf(text, "  waits for stage_%u\n", s->needs[i]);
+        ei_buf_printf(text, "  waits for stage_%u\n", s->needs[i]);
     const Eider__V1__StageAlternative *other = s->alternative;
     if (other == NULL)
         return;
     ei_buf_printf(text,
                   "  or, if stage_%u puts out at most %" PRIu64
-                  " kB: %u task%s with all of it, without",
+                  " kB: %u task%s, each with all of it, without",
                   other->decider, other->most_bytes / 1000, other->stage->tasks,
-                  other->stage->tasks == 1 ? "" : "s, each");
+                  other->stage->tasks == 1 ? "" : "s");
     for (size_t i = 0; i < other->n_unneeded; i++)
         ei_buf_printf(text, "%s stage_%u", i == 0 ? "" : ",", other->unneeded[i]);
     ei_buf_putc(text, '\n');

@@ -4,9 +4,8 @@ import re
 import signal
 import threading
 import time
-from unittest import mock
 
-from harness import Cluster, main, oracle, oracle_run, temporary
+from harness import main, oracle, oracle_run, temporary
 
 CLUSTER = None
 DATA = None
@@ -80,19 +79,6 @@ def test_a_key_of_few_values_is_a_filter_beside_a_better_one():
             f"'{directory}/sellers.parquet' v WHERE s.a = u.a AND s.b = v.b AND u.land = v.land GROUP BY 1")
     assert re.search(r"COALESCE\(\(\w+.land = \w+.land\)", CLUSTER.cli("explain", text).stdout)
     CLUSTER.check_against_oracle(text, oracle_query=text.replace("u.land = v.land", "u.land - v.land IN (0, NULL)"))
-
-
-def test_few_groups_need_no_stage_of_their_own():
-    """Without the small partitions of tests: only then do tasks share them."""
-    directory = temporary()
-    oracle_run(f"COPY (SELECT range AS v, md5(range::VARCHAR) AS s FROM range(1000000)) TO '{directory}/t.parquet'")
-    with mock.patch.dict(os.environ, EIDER_TEST_PARTITION_ROWS="0"), Cluster(workers=2, cores=1) as cluster:
-        for key, at_once in (("v % 700", True), ("s", False)):
-            text = (f"SELECT {key} AS k, sum(v) AS n FROM '{directory}/t.parquet' "
-                    "GROUP BY k ORDER BY n DESC LIMIT 5 OFFSET 2")
-            cluster.check_against_oracle(text, ordered=True)
-            stages = cluster.rest("GET", f"/v1/jobs/{cluster.sql(text).job}")[1]["stages"]
-            assert len(stages) == 3 and (stages[1]["tasks"] == 0) == at_once, stages
 
 
 def test_choice_stays_when_outputs_are_lost():

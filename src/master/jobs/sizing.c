@@ -49,18 +49,14 @@ bool ei_stage_sized_late(const struct ei_job *job, uint32_t id) {
 static void note_choice(struct ei_job *job, uint32_t id, bool taken) {
     const Eider__V1__StageAlternative *other = job->spec->stages[id]->alternative;
     const struct ei_stage_totals *size = &job->stages[other->decider].totals;
-    bool gathers = job->spec->stages[id]->n_exchanges == 1; /* else it joins */
     struct ei_buf b = {0};
-    if (gathers && !taken)
-        return;
     ei_buf_printf(&b, "stage %u put out ", other->decider);
     put_size(&b, size->bytes_out);
     ei_buf_printf(&b, " (%llu rows), %s ", (unsigned long long)size->rows_out,
                   taken ? "not more than" : "more than");
     put_size(&b, other->most_bytes);
-    ei_buf_puts(&b, gathers ? ": one task does the work of the stage before, too"
-                    : taken ? ": broadcast, each task reads all of it"
-                            : ": shuffle, both sides are sent by the key");
+    ei_buf_puts(&b, taken ? ": broadcast, each task reads all of it"
+                          : ": shuffle, both sides are sent by the key");
     note(&job->stages[id], &b);
     for (size_t i = 0; taken && i < other->n_unneeded; i++) {
         ei_buf_printf(&b, "not needed: stage %u reads all of stage %u instead", id, other->decider);
