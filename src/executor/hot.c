@@ -261,7 +261,8 @@ static bool is_worth_it(const struct hot_lease *l) {
     uint64_t full = h->most_bytes - h->most_bytes / SPARE_PART;
     if (of[COLD] + of[WARM] == 0)
         return true;
-    drop_older(h, ei_now_us() - STALE_US, full / 2);
+    if (h->bytes >= full) /* no more than is needed: the next round of a report wants them again */
+        drop_older(h, ei_now_us() - STALE_US, full - h->most_bytes / SPARE_PART);
     return h->bytes < full;
 }
 
