@@ -459,6 +459,8 @@ uint64_t ei_worker_trimmed(const char *log_dir);
 void ei_worker_results_keep(struct worker *w, struct job *j, uint32_t stage);
 void ei_worker_results_forget(struct worker *w, const struct job *j);
 void ei_worker_results_load(struct worker *w);
+/* how: O_TRUNC or O_APPEND. Without fsync: what the machine's power takes can be made again. */
+int ei_worker_put(const char *path, int how, const void *bytes, size_t len, struct ei_error *e);
 
 /* legacy.c: outputs of running jobs outlive a worker that is killed */
 int ei_legacy_take(struct worker *w, struct ei_error *e); /* all else in the places is removed */

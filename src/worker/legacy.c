@@ -24,21 +24,13 @@ static char *notes_of(const struct worker *w, uint64_t job) {
 }
 
 /* What cannot be noted is made again. */
-static void put(const char *path, int how, const struct ei_buf *bytes) {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | how, 0600);
-    if (fd < 0)
-        return;
-    (void)ei_write_all(fd, bytes->data, bytes->len, NULL);
-    (void)close(fd);
-}
-
 void ei_legacy_note(struct worker *w, const struct attempt *a) {
     char *path = notes_of(w, a->id.job);
     struct ei_buf note = {0};
     uint32_t len = (uint32_t)a->event_len;
     ei_buf_append(&note, &len, sizeof len);
     ei_buf_append(&note, a->event, len);
-    put(path, O_APPEND, &note);
+    (void)ei_worker_put(path, O_APPEND, note.data, note.len, NULL);
     a->stage->job->has_notes = true;
     ei_buf_release(&note);
     free(path);
@@ -58,7 +50,7 @@ void ei_legacy_begin(struct worker *w) {
     struct ei_buf text = {0};
     ei_buf_printf(&text, "%" PRIu64 " %d\n", w->incarnation, ei_server_port(w->server));
     if (ei_mkdirs(w->results_dir, 0700, NULL) == 0)
-        put(path, O_TRUNC, &text);
+        (void)ei_worker_put(path, O_TRUNC, text.data, text.len, NULL);
     ei_buf_release(&text);
     free(path);
 }

@@ -24,10 +24,9 @@ static char *file_of(const char *dir, struct task_id id, const char *suffix) {
     return ei_asprintf("%s/%u-%u-%u.%s", dir, id.stage, id.task, id.attempt, suffix);
 }
 
-/* Without fsync: it need not outlive the machine's power, a result can be made again. */
-static int put_event(const char *path, const struct attempt *a, struct ei_error *e) {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    bool whole = fd >= 0 && write(fd, a->event, a->event_len) == (ssize_t)a->event_len;
+int ei_worker_put(const char *path, int how, const void *bytes, size_t len, struct ei_error *e) {
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | how, 0600);
+    bool whole = fd >= 0 && write(fd, bytes, len) == (ssize_t)len;
     int error = errno;
     if (fd >= 0)
         (void)close(fd);
@@ -40,7 +39,7 @@ static int keep_one(struct worker *w, const char *dir, const struct attempt *a,
     char *event = file_of(dir, a->id, "event");
     int rc = link(from, to) != 0 && errno != EEXIST
                  ? ei_fail_errno(e, EI_IO, errno, "cannot link %s", to)
-                 : put_event(event, a, e);
+                 : ei_worker_put(event, O_TRUNC, a->event, a->event_len, e);
     free(event);
     free(to);
     free(from);

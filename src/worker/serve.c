@@ -159,13 +159,13 @@ int ei_worker_serve_start(struct worker *w, const char *host, int port, struct e
     if (ei_worker_http_create(w, e) != 0)
         return -1;
     struct ei_server_options o = {.host = host,
-                                  .port = port != 0 ? port : w->former.port,
+                                  .port = w->former.port,
                                   .tls = w->tls,
                                   .events = &serve_events,
                                   .data = w,
                                   .http = w->http};
     /* Readers know the outputs of the former life by its port. */
-    if (o.port != port && ei_server_listen(&w->server, &w->loop, &o, e) == 0)
+    if (port == 0 && o.port != 0 && ei_server_listen(&w->server, &w->loop, &o, e) == 0)
         return 0;
     o.port = port;
     return ei_server_listen(&w->server, &w->loop, &o, e);
