@@ -114,7 +114,8 @@ def leave_cache(directory):
 
 def measure(cluster, directory, numbers, runs, with_duckdb=True):
     """{query: (seconds of Eider, its processor seconds, the same of DuckDB)}, medians of interleaved runs
-    after a warm-up, with no runs that itself; and the most memory of an executor. Idle ones end, so each query is asked for by itself."""
+    after a warm-up, which itself counts if runs is 0; and the most memory of an executor. Idle ones end, so each query
+    is asked for by itself."""
     found, memory = {}, 0
     for n in numbers:
         query = text_of(n)

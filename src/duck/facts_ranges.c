@@ -17,8 +17,8 @@
 
 /* A row for each column: its name, least and greatest value; is it apart; the row groups, counted
  * through all files, that share a value with the next one; rows, least and greatest value of each.
- * Only integers, dates and times can be
- * apart: others are not told exactly, and integers are still in order as DOUBLE. */
+ * Only integers, dates and times can be apart: others are not told exactly, and integers are still
+ * in order as DOUBLE. */
 static int query(struct ei_facts *f, struct ei_rows *out, struct ei_error *e) {
     struct ei_buf sql = {0};
     ei_buf_puts(&sql, "WITH groups AS (SELECT column_id, path_in_schema AS name, "

@@ -10,6 +10,8 @@
 
 /* A row that every task reads and puts into a hash table costs more than one that is sent. */
 #define COPY_COST 3
+/* Many keys cost more still: they have a stage of their own, and save only some of the rows. */
+#define KEY_COST 8
 /* Guesses can be wrong: so many times the broadcast limit, or this part of a task's memory. */
 #define COPY_LIMITS 8
 #define COPY_MEMORY_PART 10
@@ -137,9 +139,9 @@ static int reduce_by_keys(struct ei_plan_graph *g, const struct ei_plan_unit *sm
     struct ei_plan_column_at x, y;
     double limit = (double)g->ctx->env->broadcast_limit_bytes;
     double bytes = small->rows * 9, slots = EI_MAX(g->ctx->env->slots, 1u);
-    bool pays = bytes <= limit ? small->rows * 4 <= large->rows
-                               : bytes <= copy_limit(g) / 2 &&
-                                     COPY_LIMITS * small->rows * slots <= large->rows;
+    bool pays = bytes <= limit
+                    ? small->rows * 4 <= large->rows
+                    : bytes <= copy_limit(g) / 2 && KEY_COST * small->rows * slots <= large->rows;
     if (!small->reduced || large->base.spread != EI_PLAN_SPLIT || !pays ||
         !ei_plan_graph_column(g, small->mask, small_class, &x) ||
         !ei_plan_graph_column(g, large->mask, large_class, &y))
@@ -187,7 +189,7 @@ static bool can_copy(const struct ei_plan_graph *g, const struct ei_plan_unit *u
 /* How many values an equality of two columns compares; 0: it is none. */
 static double values_compared(const struct ei_plan_graph *g, struct json_object *e) {
     struct ei_plan_column_at x, y;
-    return ei_plan_graph_equality(g, e, &x, &y) && x.leaf != y.leaf
+    return ei_plan_graph_equality(g, e, &x, &y)
                ? ei_plan_values(g, g->class_of[g->first[x.leaf] + x.column])
                : 0;
 }
