@@ -82,7 +82,8 @@ format:
 	find src include examples bench tests tools -not -path '*/build/*' \( -name '*.c' -o -name '*.h' \) | xargs clang-format-14 -i
 
 install: all
-	install -D -m 755 $(BUILD)/src/cli/eider $(DESTDIR)$(PREFIX)/bin/eider
+	packaging/link.py $(BUILD) $(BUILD)/eider-shared --shared
+	install -D -m 755 $(BUILD)/eider-shared $(DESTDIR)$(PREFIX)/bin/eider
 	install -D -m 755 third_party/duckdb/libduckdb.so $(DESTDIR)$(PREFIX)/lib/eider/libduckdb.so
 	scripts/install_words.sh $(BUILD)/src/cli/eider $(DESTDIR)$(PREFIX)/share
 

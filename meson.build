@@ -40,24 +40,30 @@ endforeach
 inc = include_directories('src')
 public_inc = include_directories('include')
 install_headers('include/eider/task.h', subdir: 'eider')
-uv_dep = dependency('libuv')
-ssl_dep = dependency('openssl', version: '>=3.0')
-crypto_dep = dependency('libcrypto', version: '>=3.0')
-protobuf_c_dep = dependency('libprotobuf-c')
-json_c_dep = dependency('json-c')
+# Shared libraries would double the time of a command's start, so they are linked in. For Debian's package and
+# `make install`, which want the system's updates, packaging/link.py makes them shared again.
+linked_in = get_option('b_sanitize') == 'none'
+uv_dep = dependency('libuv-static', required: false)
+if not linked_in or not uv_dep.found()
+  uv_dep = dependency('libuv')
+endif
+ssl_dep = dependency('openssl', version: '>=3.0', static: linked_in)
+crypto_dep = dependency('libcrypto', version: '>=3.0', static: linked_in)
+protobuf_c_dep = dependency('libprotobuf-c', static: linked_in)
+json_c_dep = dependency('json-c', static: linked_in)
 # 0.15, which is Debian 12's own, is not safe (setup.sh takes it from the backports).
 raft_dep = dependency('raft', version: '>=0.22.1')
 # Linked in, so that src/consensus/wraps.c can replace some of its functions.
-raft_dep = declare_dependency(dependencies: [cc.find_library('raft', static: true), dependency('liblz4')],
+raft_dep = declare_dependency(dependencies: [cc.find_library('raft', static: true), dependency('liblz4', static: linked_in)],
   link_args: ['-Wl,--wrap=UvOsIoSetup', '-Wl,--wrap=UvOsIoDestroy', '-Wl,--wrap=UvOsIoSubmit',
               '-Wl,--wrap=UvOsIoGetevents', '-Wl,--wrap=UvOsFallocate', '-Wl,--wrap=byteCrc32'])
-fyaml_dep = dependency('libfyaml')
-expat_dep = dependency('expat', static: true) # linked in: workers need no package of it
-nghttp2_dep = dependency('libnghttp2', static: true) # linked in, likewise
+fyaml_dep = dependency('libfyaml', static: linked_in)
+expat_dep = dependency('expat', static: true)
+nghttp2_dep = dependency('libnghttp2', static: true)
 seccomp_dep = dependency('libseccomp', static: true)
-zlib_dep = dependency('zlib')
-zstd_dep = dependency('libzstd')
-http_parser_dep = cc.find_library('http_parser')
+zlib_dep = dependency('zlib', static: linked_in)
+zstd_dep = dependency('libzstd', static: linked_in)
+http_parser_dep = cc.find_library('http_parser', static: linked_in)
 thread_dep = dependency('threads')
 dl_dep = cc.find_library('dl')
 cmocka_dep = dependency('cmocka', required: get_option('tests'))

@@ -44,7 +44,7 @@ def archive(argument: str) -> str:
 
 def shared(argument: str) -> str:
     """The other way round, where there is a shared form. Of libraft the program replaces some functions."""
-    other = f"{argument[:-2]}.so"
+    other = re.sub(r"(_a)?\.a$", ".so", argument)
     found = argument.startswith("/") and argument.endswith(".a") and os.path.exists(other)
     return other if found and not argument.endswith("/libraft.a") else argument
 
