@@ -108,6 +108,9 @@ size_t ei_block_span_max(const struct ei_layout *layout);
 size_t ei_block_finish(struct ei_block_builder *b, const struct ei_attempt_id *id,
                        uint32_t partition, struct ei_span *spans, uint64_t *bytes, uint32_t *crc);
 
+/* Makes a finished block another attempt's; its new checksum. */
+uint32_t ei_block_relabel(uint8_t *data, size_t len, const struct ei_attempt_id *id);
+
 /* ---- decoding ---- */
 
 struct ei_block_view { /* one node; pointers into the block, 8-aligned if the block is */

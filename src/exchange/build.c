@@ -172,15 +172,18 @@ int ei_block_measure(const struct ei_layout *layout, const struct ei_vector *vec
 /* ---- appending ---- */
 
 /* The bitmap is made at the first NULL only; all bits not yet written are ones. */
-static void set_null(struct ei_block_column *c, uint32_t row, uint32_t rows_after) {
-    EI_ASSERT(row < rows_after);
+static uint64_t *bitmap_of(struct ei_block_column *c, uint32_t rows_after) {
     size_t need = ((size_t)rows_after + 63) / 64 * 8;
     if (c->validity.len < need) {
         memset(section_room(&c->validity, need - c->validity.len), 0xff, need - c->validity.len);
         c->validity.len = need;
     }
-    uint64_t *words = (uint64_t *)(void *)c->validity.data;
-    words[row / 64] &= ~(1ULL << (row % 64));
+    return (uint64_t *)(void *)c->validity.data;
+}
+
+static void set_null(struct ei_block_column *c, uint32_t row, uint32_t rows_after) {
+    EI_ASSERT(row < rows_after);
+    bitmap_of(c, rows_after)[row / 64] &= ~(1ULL << (row % 64));
 }
 
 /* Row number i of the selection, EI_ROW_NULL if it is NULL in the vector. */
@@ -224,6 +227,37 @@ static void gather_fixed(uint8_t *out, const struct ei_vector *v, unsigned width
     }
 }
 
+#define GATHER_VALID(type)                                                                         \
+    for (uint32_t i = first; i < end; i++) {                                                       \
+        uint32_t r = selected(v, rows, i);                                                         \
+        if (r != EI_ROW_NULL)                                                                      \
+            ((type *)(void *)out)[i] = ((const type *)v->data)[r];                                 \
+        nulls |= (uint64_t)(r == EI_ROW_NULL) << (i - first);                                      \
+    }                                                                                              \
+    break
+
+/* Rows of the selection from `first` on; how many. */
+static uint32_t gather_word(struct ei_block_column *c, uint8_t *out, const struct ei_vector *v,
+                            unsigned width, const uint32_t *rows, uint32_t first, uint32_t n) {
+    uint32_t at = c->rows + first, end = EI_MIN(n, first + 64 - at % 64);
+    uint64_t nulls = 0;
+    switch (width) {
+    case 1:
+        GATHER_VALID(uint8_t);
+    case 2:
+        GATHER_VALID(uint16_t);
+    case 4:
+        GATHER_VALID(uint32_t);
+    case 8:
+        GATHER_VALID(uint64_t);
+    default:
+        GATHER_VALID(u128);
+    }
+    if (nulls != 0)
+        bitmap_of(c, c->rows + n)[at / 64] &= ~(nulls << at % 64);
+    return end - first;
+}
+
 static void append_fixed(struct ei_block_column *c, const struct ei_layout_node *node,
                          const struct ei_vector *v, const uint32_t *rows, uint32_t n, bool nulls) {
     size_t width = node->width;
@@ -234,16 +268,10 @@ static void append_fixed(struct ei_block_column *c, const struct ei_layout_node 
         gather_fixed(out, v, node->width, rows, n);
         return;
     }
-    const uint8_t *in = v->data;
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t r = selected(v, rows, i);
-        if (r != EI_ROW_NULL) {
-            memcpy(out + i * width, in + r * width, width);
-        } else {
-            memset(out + i * width, 0, width);
-            set_null(c, c->rows + i, c->rows + n);
-        }
-    }
+    uint32_t done = 0;
+    memset(out, 0, n * width);
+    while (done < n) /* up to the end of a word of the bitmap */
+        done += gather_word(c, out, v, node->width, rows, done, n);
 }
 
 static void append_strings(struct ei_block_column *c, const struct ei_vector *v,
@@ -425,6 +453,20 @@ static size_t column_spans(struct ei_block_column *c, const struct ei_layout_nod
     return add_span(spans, n, c->values.data, c->values.len);
 }
 
+static void put_id(uint8_t *h, const struct ei_attempt_id *id) {
+    memcpy(h + 24, &id->job, 8);
+    memcpy(h + 32, &id->stage, 4);
+    memcpy(h + 36, &id->task, 4);
+    memcpy(h + 40, &id->attempt, 4);
+}
+
+uint32_t ei_block_relabel(uint8_t *data, size_t len, const struct ei_attempt_id *id) {
+    put_id(data, id);
+    uint32_t crc = ei_crc32c(0, data + 8, len - 8);
+    memcpy(data + 4, &crc, 4);
+    return crc;
+}
+
 static void put_header(uint8_t *h, const struct ei_attempt_id *id, uint32_t partition,
                        uint32_t rows, uint64_t bytes) {
     const uint32_t magic = EI_BLOCK_MAGIC;
@@ -433,10 +475,7 @@ static void put_header(uint8_t *h, const struct ei_attempt_id *id, uint32_t part
     memcpy(h + 8, &bytes, 8);
     memcpy(h + 16, &partition, 4);
     memcpy(h + 20, &rows, 4);
-    memcpy(h + 24, &id->job, 8);
-    memcpy(h + 32, &id->stage, 4);
-    memcpy(h + 36, &id->task, 4);
-    memcpy(h + 40, &id->attempt, 4);
+    put_id(h, id);
 }
 
 size_t ei_block_finish(struct ei_block_builder *b, const struct ei_attempt_id *id,

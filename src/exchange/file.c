@@ -268,6 +268,23 @@ int ei_exchange_file_block(const struct ei_exchange_file *f, uint32_t partition,
     return 0;
 }
 
+void ei_exchange_file_relabel(struct ei_exchange_file *f, uint8_t *data,
+                              const struct ei_attempt_id *id) {
+    struct ei_buf part = {0};
+    EI_ASSERT(data == f->data);
+    f->header.id = *id;
+    ei_exchange_header_encode(&f->header, &part);
+    memcpy(data, part.data, part.len);
+    for (uint32_t i = 0; i < f->index.block_count; i++) {
+        struct ei_exchange_block *b = &f->index.blocks[i];
+        b->crc = ei_block_relabel(data + b->offset, b->bytes, id);
+    }
+    ei_buf_clear(&part);
+    ei_exchange_index_encode(&f->index, &part);
+    memcpy(data + f->len - EI_EXCHANGE_TRAILER_BYTES - part.len, part.data, part.len);
+    ei_buf_release(&part);
+}
+
 static int by_offset(const void *a, const void *b) {
     const struct ei_exchange_range *x = a, *y = b;
     return x->offset < y->offset ? -1 : x->offset > y->offset;

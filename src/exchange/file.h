@@ -72,6 +72,10 @@ void ei_exchange_file_release(struct ei_exchange_file *f);
 int ei_exchange_file_block(const struct ei_exchange_file *f, uint32_t partition, uint32_t block,
                            bool check, struct ei_block_view *views, struct ei_error *e);
 
+/* Makes the open file another attempt's, in place: `data` is its own, and may be written to. */
+void ei_exchange_file_relabel(struct ei_exchange_file *f, uint8_t *data,
+                              const struct ei_attempt_id *id);
+
 /* The byte ranges that a reader of partitions [first, first + count) needs besides header, index
  * and trailer, ascending, neighbours that are at most `gap` bytes apart merged. A copy that has
  * these ranges at the same offsets (a sparse file) serves those partitions. *out is owned by the

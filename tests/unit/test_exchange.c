@@ -285,6 +285,26 @@ static void test_roundtrip(void **state) {
     }
 }
 
+static void test_a_file_becomes_another_attempts(void **state) {
+    (void)state;
+    const struct ei_attempt_id other = {UINT64_C(1) << 40, 11, 12, 13};
+    for (uint64_t seed = 1; seed <= 50; seed++) {
+        struct ei_rng rng = {seed};
+        struct built b;
+        struct ei_exchange_file f;
+        build(&b, &rng, (uint32_t)ei_rng_below(&rng, ROWS_MAX), 3);
+        uint8_t *data = (uint8_t *)b.bytes.data;
+        assert_int_equal(ei_exchange_file_open(data, b.bytes.len, &f, NULL), 0);
+        ei_exchange_file_relabel(&f, data, &other);
+        ei_exchange_file_release(&f);
+        assert_int_equal(read_all(data, b.bytes.len, &b), 0);
+        assert_int_equal(ei_exchange_file_open(data, b.bytes.len, &f, NULL), 0);
+        assert_true(ei_attempt_equal(&f.header.id, &other));
+        ei_exchange_file_release(&f);
+        built_release(&b);
+    }
+}
+
 static void test_every_cut_is_found(void **state) {
     (void)state;
     for (uint64_t seed = 1; seed <= 4; seed++) {
@@ -424,6 +444,7 @@ static void test_ranges(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_roundtrip),
+        cmocka_unit_test(test_a_file_becomes_another_attempts),
         cmocka_unit_test(test_every_cut_is_found),
         cmocka_unit_test(test_every_flipped_bit_is_found),
         cmocka_unit_test(test_wrong_content_with_right_checksum),
