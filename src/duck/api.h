@@ -43,6 +43,14 @@
     X(duckdb_bind_set_cardinality)                                                                 \
     X(duckdb_bind_set_error)                                                                       \
     X(duckdb_column_count)                                                                         \
+    X(duckdb_create_bool)                                                                          \
+    X(duckdb_create_date)                                                                          \
+    X(duckdb_create_decimal)                                                                       \
+    X(duckdb_create_double)                                                                        \
+    X(duckdb_create_hugeint)                                                                       \
+    X(duckdb_create_int64)                                                                         \
+    X(duckdb_create_timestamp)                                                                     \
+    X(duckdb_get_varchar)                                                                          \
     X(duckdb_create_data_chunk)                                                                    \
     X(duckdb_create_decimal_type)                                                                  \
     X(duckdb_create_list_type)                                                                     \

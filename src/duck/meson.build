@@ -40,6 +40,7 @@ duck_lib = static_library('ei_duck',
   'table_input.c',
   'text_blocks.c',
   'text_scan.c',
+  'texts.c',
   'types.c',
   'vectors.c',
   # gcc's -O2 leaves loops of unknown length scalar: unpacking columns takes three times as long.

@@ -50,6 +50,8 @@ struct ei_duck_source {
     struct unit *units;
     size_t unit_count, unit_capacity;
     uint64_t rows;
+    struct scan *scan; /* of ei_duck_source_next, as is */
+    struct local *local;
     _Atomic uint64_t rows_read, bytes_read;
     pthread_mutex_t lock; /* of what follows */
     size_t bad_part;
@@ -157,11 +159,20 @@ struct local { /* of one thread */
     struct ei_block_view views[];
 };
 
+static struct scan *new_scan(size_t columns) {
+    struct scan *scan = ei_calloc(1, sizeof *scan + columns * sizeof scan->columns[0]);
+    scan->projected = columns;
+    return scan;
+}
+
+static struct local *new_local(const struct ei_duck_source *s) {
+    return ei_calloc(1, sizeof(struct local) + s->layout.count * sizeof(struct ei_block_view));
+}
+
 static void source_init(duckdb_init_info info) {
     const struct ei_duck_source *s = duckdb_init_get_bind_data(info);
     idx_t n = duckdb_init_get_column_count(info);
-    struct scan *scan = ei_calloc(1, sizeof *scan + n * sizeof scan->columns[0]);
-    scan->projected = n;
+    struct scan *scan = new_scan(n);
     for (idx_t i = 0; i < n; i++) {
         idx_t column = duckdb_init_get_column_index(info, i);
         scan->columns[i] = column < s->column_count ? (uint32_t)column : UINT32_MAX;
@@ -171,9 +182,7 @@ static void source_init(duckdb_init_info info) {
 }
 
 static void source_local_init(duckdb_init_info info) {
-    const struct ei_duck_source *s = duckdb_init_get_bind_data(info);
-    struct local *local = ei_calloc(1, sizeof *local + s->layout.count * sizeof local->views[0]);
-    duckdb_init_set_init_data(info, local, free);
+    duckdb_init_set_init_data(info, new_local(duckdb_init_get_bind_data(info)), free);
 }
 
 static void note_bad(struct ei_duck_source *s, const struct unit *u, struct ei_error *e) {
@@ -224,30 +233,47 @@ static int put_columns(const struct ei_duck_source *s, const struct scan *scan,
     return 0;
 }
 
-static void source_function(duckdb_function_info info, duckdb_data_chunk output) {
-    struct ei_duck_source *s = duckdb_function_get_bind_data(info);
-    struct scan *scan = duckdb_function_get_init_data(info);
-    struct local *local = duckdb_function_get_local_init_data(info);
-    struct ei_error e;
+/* No rows: the end. */
+static int fill_chunk(struct ei_duck_source *s, struct scan *scan, struct local *local,
+                      duckdb_data_chunk output, struct ei_error *e) {
     while (local->unit == NULL || local->row == local->rows) {
-        if (next_unit(s, scan, local, &e) != 0) {
-            duckdb_function_set_error(info, e.text);
-            return;
-        }
+        if (next_unit(s, scan, local, e) != 0)
+            return -1;
         if (local->unit == NULL) {
             duckdb_data_chunk_set_size(output, 0);
-            return;
+            return 0;
         }
     }
     uint64_t n = EI_MIN(duckdb_vector_size(), local->rows - local->row);
-    if (put_columns(s, scan, local, n, output) != 0) {
-        duckdb_function_set_error(info, "Out of Memory Error: a list of exchange data is too long "
-                                        "for the task's memory");
-        return;
-    }
+    if (put_columns(s, scan, local, n, output) != 0)
+        return ei_fail(e, EI_OUT_OF_MEMORY,
+                       "Out of Memory Error: a list of exchange data is too long "
+                       "for the task's memory");
     duckdb_data_chunk_set_size(output, n);
     local->row += n;
     atomic_fetch_add_explicit(&s->rows_read, n, memory_order_relaxed);
+    return 0;
+}
+
+static void source_function(duckdb_function_info info, duckdb_data_chunk output) {
+    struct ei_error e;
+    if (fill_chunk(duckdb_function_get_bind_data(info), duckdb_function_get_init_data(info),
+                   duckdb_function_get_local_init_data(info), output, &e) != 0)
+        duckdb_function_set_error(info, e.text);
+}
+
+int ei_duck_source_next(struct ei_duck_source *s, duckdb_data_chunk *out, struct ei_error *e) {
+    if (s->scan == NULL) {
+        s->scan = new_scan(s->column_count);
+        s->local = new_local(s);
+        for (uint32_t i = 0; i < s->column_count; i++)
+            s->scan->columns[i] = i;
+    }
+    *out = duckdb_create_data_chunk(s->types, s->column_count);
+    int rc = fill_chunk(s, s->scan, s->local, *out, e);
+    if (rc != 0 || duckdb_data_chunk_get_size(*out) == 0)
+        duckdb_destroy_data_chunk(out);
+    return rc;
 }
 
 /* eider_row(x) is true. DuckDB sends the keys of a join's small side as a Bloom filter to the scan
@@ -491,6 +517,8 @@ void ei_duck_source_close(struct ei_duck_source *s) {
     }
     free(s->parts);
     free(s->units);
+    free(s->scan);
+    free(s->local);
     for (size_t i = 0; i < s->column_count; i++)
         free(s->column_names[i]);
     free(s->column_names);

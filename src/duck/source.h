@@ -52,6 +52,10 @@ int ei_duck_bind_exchange(duckdb_connection c, const char *view_name,
  * of no type are integers there. */
 void ei_duck_source_call(const struct ei_duck_source *s, struct ei_buf *sql);
 
+/* Its rows without a statement, a chunk at a time, which the caller destroys; NULL at the end. With
+ * plain types (duck/types.h) and no view, it needs no connection either. */
+int ei_duck_source_next(struct ei_duck_source *s, duckdb_data_chunk *out, struct ei_error *e);
+
 /* After a statement failed: -1, *e (EI_CORRUPT) and *bad_part if it failed because of this source.
  */
 int ei_duck_source_error(const struct ei_duck_source *s, size_t *bad_part, struct ei_error *e);

@@ -4,18 +4,21 @@
 #include "query/engine.h"
 #include "duck/errors.h"
 #include "duck/source.h"
+#include "duck/texts.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define MANY_COLUMNS 12 /* then optimising their casts takes longer than forbidding it */
+#define FEW_VALUES 400  /* one by one they become text faster than a statement is planned */
 
 struct ei_batches {
     duckdb_connection connection;
     struct ei_duck_source *source;
     duckdb_result result;
-    bool has_result;
+    bool has_result; /* else the rows come from the source itself, */
+    bool as_text;    /* and so */
 };
 
 static char *select_sql(const struct ei_duck_source *source, const struct ei_column *columns,
@@ -83,16 +86,38 @@ static int start(struct ei_batches *b, const char *sql, struct ei_error *e) {
     return rc;
 }
 
+static bool are_simple(const struct ei_column *columns, size_t count) {
+    bool simple = count > 0;
+    for (size_t i = 0; simple && i < count; i++)
+        simple = columns[i].form == columns[0].form && ei_duck_has_text(columns[i].type);
+    return simple && columns[0].form != EI_FORM_JSON;
+}
+
+static int need_connection(struct ei_batches *b, struct ei_query_host *h, size_t column_count,
+                           const char *settings, struct ei_error *e) {
+    if (b->connection != NULL)
+        return 0;
+    if (ei_host_connect(h, &b->connection, e) != 0 ||
+        (settings != NULL && !ei_settings_usual(h, settings) &&
+         ei_duck_run(b->connection, settings, e) != 0))
+        return -1;
+    return column_count > MANY_COLUMNS ? ei_duck_run(b->connection, "PRAGMA disable_optimizer", e)
+                                       : 0;
+}
+
 int ei_batches_open(struct ei_query_host *h, const struct ei_column *columns, size_t column_count,
                     uint64_t job, const struct ei_rows_file *files, size_t count,
                     const char *settings, struct ei_batches **out, struct ei_error *e) {
     struct ei_batches *b = *out = ei_calloc(1, sizeof *b);
-    if (ei_host_connect(h, &b->connection, e) != 0 ||
-        (settings != NULL && !ei_settings_usual(h, settings) &&
-         ei_duck_run(b->connection, settings, e) != 0) ||
-        (column_count > MANY_COLUMNS &&
-         ei_duck_run(b->connection, "PRAGMA disable_optimizer", e) != 0) ||
+    bool simple = are_simple(columns, column_count);
+    if ((!simple && need_connection(b, h, column_count, settings, e) != 0) ||
         bind_files(b, columns, column_count, job, files, count, e) != 0)
+        return -1;
+    if (simple && ei_duck_source_rows(b->source) * column_count <= FEW_VALUES) {
+        b->as_text = columns[0].form == EI_FORM_TEXT;
+        return 0;
+    }
+    if (need_connection(b, h, column_count, settings, e) != 0)
         return -1;
     char *sql = select_sql(b->source, columns, column_count);
     int rc = start(b, sql, e);
@@ -100,7 +125,20 @@ int ei_batches_open(struct ei_query_host *h, const struct ei_column *columns, si
     return rc;
 }
 
+static int next_of_few(struct ei_batches *b, duckdb_data_chunk *out, struct ei_error *e) {
+    if (ei_duck_source_next(b->source, out, e) != 0)
+        return -1;
+    if (*out != NULL && b->as_text) {
+        duckdb_data_chunk values = *out;
+        *out = ei_duck_texts(values);
+        duckdb_destroy_data_chunk(&values);
+    }
+    return 0;
+}
+
 int ei_batches_next(struct ei_batches *b, duckdb_data_chunk *out, struct ei_error *e) {
+    if (!b->has_result)
+        return next_of_few(b, out, e);
     *out = duckdb_fetch_chunk(b->result);
     const char *failed = *out == NULL ? duckdb_result_error(&b->result) : NULL;
     return failed != NULL && failed[0] != '\0' ? ei_duck_result_error(&b->result, e) : 0;
