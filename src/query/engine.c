@@ -99,12 +99,16 @@ int ei_host_duck_open(struct ei_query_host *h, struct ei_error *e) {
     if (rc == 0)
         rc = ei_duck_engine_open(&o, &h->duck, e);
     free(temp);
-    if (rc == 0)
-        h->functions = ei_functions_create(h);
-    return rc;
+    if (rc != 0)
+        return -1;
+    h->functions = ei_functions_create(h);
+    h->syntax = ei_syntax_create(h);
+    return 0;
 }
 
 void ei_host_duck_close(struct ei_query_host *h) {
+    ei_syntax_destroy(h->syntax);
+    h->syntax = NULL;
     ei_duck_engine_close(h->duck);
     h->duck = NULL;
     ei_memo_destroy(h->memo);

@@ -30,6 +30,15 @@ void ei_functions_prepare(struct ei_functions *f);
 bool ei_functions_aggregate(struct ei_functions *f, const char *function_name);
 bool ei_functions_volatile(struct ei_functions *f, const char *function_name);
 
+/* Nothing runs here but small helpers: optimising them costs more than it gains. */
+#define EI_NO_OPTIMIZER "PRAGMA disable_optimizer"
+
+/* ---- syntax.c: json_serialize_sql and back; from any thread; the caller frees the text ---- */
+struct ei_syntax *ei_syntax_create(const struct ei_query_host *h);
+void ei_syntax_destroy(struct ei_syntax *s);
+int ei_syntax_parse(struct ei_syntax *s, const char *sql, char **json, struct ei_error *e);
+int ei_syntax_print(struct ei_syntax *s, const char *json, char **sql, struct ei_error *e);
+
 /* The value of a SELECT of one constant; of dates and times their seconds since 1970. False: it has
  * no number. */
 bool ei_recall_number(struct ei_memo *memo, duckdb_connection c, const char *sql, double *out);

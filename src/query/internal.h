@@ -49,6 +49,7 @@ struct ei_query_host { /* host.h */
     struct ei_duck_engine *duck;
     struct ei_memo *memo; /* what DuckDB made of texts, what was found out about files */
     struct ei_functions *functions;
+    struct ei_syntax *syntax;
     struct ei_test_sizes test;
     struct ei_graves *graves;
     struct ei_map writes;     /* job id -> struct ei_left: whose hidden directory is still there */
@@ -490,7 +491,7 @@ void ei_remember_schema(struct ei_memo *memo, const char *question, const struct
 
 /* ---- binder.c ---- */
 struct ei_binder;
-int ei_binder_create(const struct ei_prepare_input *in, struct ei_binder **out, struct ei_error *e);
+struct ei_binder *ei_binder_create(const struct ei_prepare_input *in);
 void ei_binder_destroy(struct ei_binder *b);
 /* json_serialize_sql of one SELECT; the caller puts *tree. */
 int ei_binder_parse(struct ei_binder *b, const char *sql, struct json_object **tree,

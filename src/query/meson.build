@@ -2,7 +2,7 @@
 query_sources = files('engine.c', 'host.c', 'own.c', 'rights.c')
 foreach name : ['binder', 'define', 'describe', 'filename', 'functions', 'hints', 'literals', 'named', 'pivot',
                 'plans', 'prepare', 'print', 'readers', 'recall', 'relative', 'rights', 'settings', 'stand_in',
-                'statement', 'views']
+                'statement', 'syntax', 'views']
   query_sources += files('prepare' / name + '.c')
 endforeach
 foreach name : ['answer', 'batches', 'fetch', 'figures', 'order', 'query', 'session']

@@ -1,6 +1,6 @@
 /* The planner's environment. Two connections: on `user` the user's own text binds, with an empty
  * stand-in for each table of files; on `stage` the stages' texts bind, over empty inputs. So names
- * of the one never meet names of the other. A third one looks at files. The latter two are made
+ * of the one never meet names of the other. A third one looks at files. They are made
  * when they are first needed: what DuckDB makes of a stage's text follows from the text, its inputs
  * and the settings, so the gateway's memo often knows it. (Of the user's own text it does not: that
  * may call functions that look at files.) */
@@ -18,9 +18,6 @@
 #include <string.h>
 #include <strings.h>
 
-/* Nothing runs here but small helpers: optimising them costs more than it gains. */
-#define NO_OPTIMIZER "PRAGMA disable_optimizer"
-
 /* Expressions nest deeply: json-c's own limit is 32 levels. */
 #define TREE_DEPTH_MAX 4000
 #define TREE_BYTES_MAX (4u << 20) /* as text; in memory, with its copies, a hundred times that */
@@ -36,10 +33,9 @@ struct loaded {
 
 struct ei_binder {
     const struct ei_prepare_input *in;
-    duckdb_connection user, stage, files; /* the last two NULL until needed */
+    duckdb_connection user, stage, files; /* NULL until needed */
     struct ei_buf settings;               /* SET statements, for the stages' connection */
     struct ei_buf owed; /* statements for `user`, put off: a plan that is known needs none */
-    duckdb_prepared_statement print;   /* json_deserialize_sql($1) */
     struct ei_map stage_tables;        /* name -> its CREATE statement, owned: made already */
     struct json_object *template_tree; /* of SELECT 1, to print single expressions */
     struct loaded *tables;
@@ -49,16 +45,14 @@ struct ei_binder {
     bool looks;    /* the user's own text has functions of DuckDB that look at files */
 };
 
-int ei_binder_create(const struct ei_prepare_input *in, struct ei_binder **out,
-                     struct ei_error *e) {
+struct ei_binder *ei_binder_create(const struct ei_prepare_input *in) {
     struct ei_binder *b = ei_calloc(1, sizeof *b);
     b->in = in;
-    *out = b;
-    ei_buf_puts(&b->settings, NO_OPTIMIZER);
+    ei_buf_puts(&b->settings, EI_NO_OPTIMIZER);
     ei_buf_puts(&b->owed, "SET file_search_path=");
     ei_buf_sql_string(&b->owed, in->directory);
-    ei_buf_puts(&b->owed, "; " NO_OPTIMIZER ";");
-    return ei_host_connect(in->host, &b->user, e);
+    ei_buf_puts(&b->owed, "; " EI_NO_OPTIMIZER ";");
+    return b;
 }
 
 static void put_off(struct ei_binder *b, char *sql_owned) {
@@ -68,6 +62,8 @@ static void put_off(struct ei_binder *b, char *sql_owned) {
 }
 
 static int need_user(struct ei_binder *b, struct ei_error *e) {
+    if (b->user == NULL && ei_host_connect(b->in->host, &b->user, e) != 0)
+        return -1;
     if (b->owed.len > 0 && ei_duck_run(b->user, b->owed.data, e) != 0)
         return -1;
     ei_buf_clear(&b->owed);
@@ -98,8 +94,6 @@ void ei_binder_destroy(struct ei_binder *b) {
     for (size_t i = 0; i < b->stage_tables.count; i++)
         free(b->stage_tables.entries[i].value);
     ei_map_release(&b->stage_tables);
-    if (b->print != NULL)
-        duckdb_destroy_prepare(&b->print);
     if (b->user != NULL)
         duckdb_disconnect(&b->user);
     if (b->stage != NULL)
@@ -140,6 +134,7 @@ void ei_binder_doubts(const struct ei_binder *b, const char *sql, struct ei_prep
 duckdb_connection ei_binder_connection(struct ei_binder *b) {
     struct ei_error later; /* what fails stays owed, and is told when a text is described */
     (void)need_user(b, &later);
+    EI_ASSERT(b->user != NULL); /* only for want of memory there is none */
     return b->user;
 }
 
@@ -162,12 +157,7 @@ static int parse_text(struct ei_binder *b, const char *sql, char **text, struct 
     *text = ei_recall_text(b->in->host->memo, "parse", sql);
     if (*text != NULL)
         return 0;
-    struct ei_buf call = {0};
-    ei_buf_puts(&call, "SELECT CAST(json_serialize_sql(");
-    ei_buf_sql_string(&call, sql);
-    ei_buf_puts(&call, ") AS VARCHAR)");
-    int rc = ei_host_text(ei_binder_connection(b), call.data, text, e);
-    ei_buf_release(&call);
+    int rc = ei_syntax_parse(b->in->host->syntax, sql, text, e);
     if (rc == 0 && strlen(*text) > TREE_BYTES_MAX) {
         free(*text);
         return ei_fail(e, EI_LIMIT, "the statement is too long to be planned (%zu kB): " TOO_LONG,
@@ -205,17 +195,6 @@ int ei_binder_parse(struct ei_binder *b, const char *sql, struct json_object **t
     return 0;
 }
 
-static int print_tree(struct ei_binder *b, const char *json, char **sql, struct ei_error *e) {
-    if (need_stage(b, e) != 0)
-        return -1;
-    if (b->print == NULL &&
-        duckdb_prepare(b->stage, "SELECT json_deserialize_sql(CAST($1 AS JSON))", &b->print) !=
-            DuckDBSuccess)
-        return ei_duck_error(duckdb_prepare_error(b->print), -1, e);
-    (void)duckdb_bind_varchar(b->print, 1, json);
-    return ei_host_prepared_text(b->print, sql, e);
-}
-
 static int to_sql(void *ctx, struct json_object *tree, char **sql, struct ei_error *e) {
     struct ei_binder *b = ctx;
     const char *json = json_object_to_json_string_ext(tree, JSON_C_TO_STRING_PLAIN |
@@ -223,7 +202,7 @@ static int to_sql(void *ctx, struct json_object *tree, char **sql, struct ei_err
     *sql = ei_recall_text(b->in->host->memo, "print", json);
     if (*sql != NULL)
         return 0;
-    int rc = print_tree(b, json, sql, e);
+    int rc = ei_syntax_print(b->in->host->syntax, json, sql, e);
     if (rc == 0)
         ei_remember_text(b->in->host->memo, "print", json, *sql);
     return rc;
@@ -453,7 +432,7 @@ uint64_t ei_binder_bytes(const struct ei_binder *b) {
 }
 
 int ei_binder_set(struct ei_binder *b, const char *sql, struct ei_error *e) {
-    if (ei_duck_run(b->user, sql, e) != 0)
+    if (ei_duck_run(ei_binder_connection(b), sql, e) != 0)
         return -1;
     ei_buf_printf(&b->settings, "; %s", sql);
     return b->stage == NULL ? 0 : ei_duck_run(b->stage, sql, e);

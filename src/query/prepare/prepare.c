@@ -2,6 +2,7 @@
 #include "query/engine.h"
 #include "base/mem.h"
 #include "os/os.h"
+#include "plan/tree.h"
 #include "text/sql.h"
 
 #include <ctype.h>
@@ -221,6 +222,22 @@ static int describe_parsed(struct ei_binder *b, const struct parsed *p, struct e
     return 0;
 }
 
+static bool find_renamed(void *arg, struct json_object *node) {
+    bool *found = arg;
+    *found = *found || ei_tree_is_subquery(node) || ei_tree_is(node, "class", "STAR") ||
+             ei_tree_is(node, "class", "POSITIONAL_REFERENCE");
+    return !*found;
+}
+
+/* Does the planner, whose tables have other names, find the same names for the columns? */
+static bool has_own_names(const struct parsed *p) {
+    struct json_object *statement = ei_tree_at(ei_tree_get(p->tree, "statements"), 0);
+    struct json_object *list = ei_tree_get(ei_tree_get(statement, "node"), "select_list");
+    bool renamed = p->named != NULL || list == NULL;
+    ei_tree_walk(list, find_renamed, &renamed);
+    return !renamed;
+}
+
 /* Wrong SQL is told with its place in the user's own text. Only the planner knows the name that
  * DuckDB gives to a file without an alias: what it can bind is right. */
 static int plan_anew(struct ei_binder *b, struct parsed *p, bool of_now,
@@ -228,12 +245,13 @@ static int plan_anew(struct ei_binder *b, struct parsed *p, bool of_now,
     struct ei_error own = {0};
     struct ei_plan_env env;
     ei_binder_env(b, &env);
-    bool binds = describe_parsed(b, p, schema, &own) == 0;
+    bool asks = of_now || ei_binder_looks(b) || !has_own_names(p);
+    bool binds = asks && describe_parsed(b, p, schema, &own) == 0;
     int rc = of_now ? ei_literals_fix(b, p->tree, e) : 0;
     if (rc == 0)
         rc = ei_plan_select(&env, p->text, p->tree, spec, e);
     if (rc != 0) {
-        if (!binds)
+        if (asks ? !binds : describe_parsed(b, p, schema, &own) != 0)
             *e = own;
         return -1;
     }
@@ -367,11 +385,9 @@ static int check_explain(const struct ei_statement *s, struct ei_error *e) {
 
 int ei_prepare_text(const struct ei_prepare_input *in, struct json_object **tree, char **sql,
                     struct ei_error *e) {
-    struct ei_binder *b = NULL;
+    struct ei_binder *b = ei_binder_create(in);
     char *text = NULL;
-    int rc = ei_binder_create(in, &b, e);
-    if (rc == 0)
-        rc = ei_binder_print(b, *tree, &text, e);
+    int rc = ei_binder_print(b, *tree, &text, e);
     ei_binder_destroy(b);
     if (rc != 0)
         return -1;
@@ -385,7 +401,7 @@ int ei_prepare_text(const struct ei_prepare_input *in, struct json_object **tree
 int ei_prepare(const struct ei_prepare_input *in, struct ei_prepared *out, struct ei_error *e) {
     *out = (struct ei_prepared){0};
     struct ei_statement s;
-    struct ei_binder *b = NULL;
+    struct ei_binder *b = ei_binder_create(in);
     int rc = ei_statement_parse(in->sql, &s, e);
     s.explain |= in->explain && !s.analyze;
     char *target = s.target != NULL ? ei_relative_home_path(in, s.target) : NULL;
@@ -397,8 +413,6 @@ int ei_prepare(const struct ei_prepare_input *in, struct ei_prepared *out, struc
         rc = check_explain(&s, e);
     if (rc == 0)
         rc = ei_settings_sql(in, &out->settings, e);
-    if (rc == 0)
-        rc = ei_binder_create(in, &b, e);
     if (rc == 0 && !ei_settings_usual(in->host, out->settings))
         rc = ei_binder_set(b, out->settings, e);
     if (rc == 0)
