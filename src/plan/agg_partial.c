@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define TASKS_A_SLOT 3
+
 struct filling {
     struct ei_plan_ctx *ctx;
     const struct ei_plan_template *t;
@@ -115,9 +117,10 @@ static void add_groups(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, struct js
     }
 }
 
-static void group_by_ordinals(struct json_object *node, size_t count) {
-    struct json_object *groups = ei_tree_get(node, "group_expressions");
-    struct json_object *set = json_object_new_array();
+void ei_plan_group_by_first(struct json_object *node, size_t count) {
+    struct json_object *groups = json_object_new_array(), *set = json_object_new_array();
+    ei_tree_set(node, "group_expressions", groups);
+    ei_tree_set(node, "group_sets", json_object_new_array());
     for (size_t i = 0; i < count; i++) {
         json_object_array_add(groups, ei_tree_int((int64_t)i + 1));
         json_object_array_add(set, json_object_new_int64((int64_t)i));
@@ -151,6 +154,14 @@ static void keep_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct
     }
 }
 
+/* Of all tasks. Few go to one task, which can order them, too: that spares a stage. */
+static uint64_t partial_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                             struct json_object *list, size_t keys) {
+    uint64_t guess = b->base.rows / 8 + 1;
+    double most = ei_plan_groups_of(ctx, &b->scope, list, keys) * TASKS_A_SLOT * ctx->env->slots;
+    return most > 0 && most < (double)guess ? (uint64_t)most : guess;
+}
+
 int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                               struct ei_plan_agg *a, struct ei_plan_frag *out) {
     struct json_object *list = json_object_new_array();
@@ -168,18 +179,20 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
         return status;
     if (ei_tree_len(list) == 0) /* SELECT 1 … HAVING true: a row a task is all that is needed */
         (void)ei_plan_add_item(ctx, list, ei_tree_int(1), "one");
-    group_by_ordinals(node, keys);
+    ei_plan_group_by_first(node, keys);
     struct ei_plan_frag first;
     ei_plan_frag_like(&first, &b->base);
     free(first.what);
     first.what = ei_asprintf("%s, partial aggregate", b->base.what);
     first.tree = node;
     first.again = true;
-    first.rows = keys == 0 ? 1 : b->base.rows / 8 + 1;
+    first.rows = keys == 0 ? 1 : partial_rows(ctx, b, list, keys);
     const char *input = NULL;
     status = ei_plan_aggregate_send(ctx, b, a, &first, out, &input);
-    if (status == EI_PLAN_OK)
+    if (status == EI_PLAN_OK) {
         ei_plan_offer_ungrouped(ctx, b, keys);
+        ei_plan_sums_beside(ctx, b, a, keys);
+    }
     ei_plan_frag_release(&first);
     return status != EI_PLAN_OK ? status : ei_plan_aggregate_finish(ctx, b, a, input, out);
 }

@@ -136,8 +136,8 @@ static bool in_words(const char *words, const char *name) {
 static bool in_class(const char *class, const char *type) {
     if (class == NULL)
         return true;
-    bool integer =
-        in_words("BOOLEAN TINYINT SMALLINT INTEGER BIGINT UTINYINT USMALLINT UINTEGER", type);
+    bool integer = in_words(
+        "BOOLEAN TINYINT SMALLINT INTEGER BIGINT UTINYINT USMALLINT UINTEGER UBIGINT", type);
     bool number = strcmp(class, NUMBERS) == 0;
     if (strcmp(class, INTEGERS) == 0 || number)
         if (integer)

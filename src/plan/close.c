@@ -144,6 +144,7 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
     spec->id = (uint32_t)ctx->stage_count;
     spec->name = ei_strdup(f->what);
     spec->estimated_rows = f->rows;
+    spec->steady = ctx->guarded && ei_plan_is_steady(ctx, tree);
     struct collect c = {.ctx = ctx,
                         .seen = json_object_new_object(),
                         .split_input = f->spread == EI_PLAN_SPLIT ? f->split_input : NULL,

@@ -82,6 +82,14 @@ double ei_plan_values_of(const struct ei_plan_ctx *ctx, const struct ei_plan_sco
     return values <= (double)relation->rows ? values : 0;
 }
 
+double ei_plan_groups_of(const struct ei_plan_ctx *ctx, const struct ei_plan_scope *s,
+                         struct json_object *list, size_t keys) {
+    double possible = 1;
+    for (size_t i = 0; i < keys; i++)
+        possible *= ei_plan_values_of(ctx, s, ei_tree_at(list, i));
+    return possible;
+}
+
 static bool note_variable(void *arg, struct json_object *node) {
     /* Those that cost nothing, whatever they are given. */
     static const char *const FUNCTIONS[] = {"+",        "-",       "to_years", "to_months",

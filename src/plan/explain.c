@@ -6,7 +6,7 @@
 
 /* Words that begin a new line when they stand outside of quotes and parentheses. */
 static const char *const CLAUSES[] = {" FROM ",    " WHERE ",    " GROUP BY ", " HAVING ",
-                                      " QUALIFY ", " ORDER BY ", " LIMIT "};
+                                      " QUALIFY ", " ORDER BY ", " LIMIT ",    " UNION ALL "};
 
 static size_t clause_at(const char *p) {
     for (size_t i = 0; i < EI_ARRAY_LEN(CLAUSES); i++)

@@ -2,6 +2,7 @@
 #include "plan/internal.h"
 
 #include <string.h>
+#include <strings.h>
 
 struct guard {
     struct ei_plan_ctx *ctx;
@@ -76,5 +77,32 @@ static bool check(void *arg, struct json_object *node) {
 int ei_plan_guard(struct ei_plan_ctx *ctx, struct json_object *tree) {
     struct guard g = {.ctx = ctx, .top = tree};
     ei_tree_walk(tree, check, &g);
+    ctx->guarded = g.status == EI_PLAN_OK;
     return g.status;
+}
+
+/* The gateway has written out the clock's words, unless some column has such a name. */
+static bool may_read_clock(struct json_object *ref) {
+    const char *name = ei_tree_ref_part(ref, 0);
+    return name != NULL &&
+           (strncasecmp(name, "current_time", 12) == 0 || strncasecmp(name, "localtime", 9) == 0);
+}
+
+static bool check_steady(void *arg, struct json_object *node) {
+    struct guard *g = arg;
+    const char *function = ei_tree_str(ei_tree_get(node, "function"), "function_name");
+    bool makes_rows = strcmp(function, "range") == 0 || strcmp(function, "unnest") == 0 ||
+                      strcmp(function, "generate_series") == 0;
+    if ((ei_tree_is(node, "type", "TABLE_FUNCTION") && !makes_rows) ||
+        (ei_tree_is(node, "type", "BASE_TABLE") &&
+         ei_plan_input_find(g->ctx, ei_tree_str(node, "table_name")) == NULL) ||
+        (ei_tree_is_ref(node) && may_read_clock(node)))
+        g->status = EI_PLAN_WHOLE;
+    return g->status == EI_PLAN_OK;
+}
+
+bool ei_plan_is_steady(struct ei_plan_ctx *ctx, struct json_object *tree) {
+    struct guard g = {.ctx = ctx};
+    ei_tree_walk(tree, check_steady, &g);
+    return g.status == EI_PLAN_OK;
 }

@@ -53,6 +53,7 @@ struct ei_plan_ctx {
     struct ei_plan_schema known; /* what DuckDB says of the root */
     struct json_object *root;    /* the node whose rows are the result */
     bool in_from;                /* what is planned now is an item of a FROM */
+    bool guarded;                /* the query has passed ei_plan_guard */
     bool sorted_inside; /* a subquery or CTE has an ORDER BY, which an aggregate may rely on */
     char reason[EI_PLAN_REASON_MAX];
 };
@@ -247,6 +248,9 @@ uint64_t ei_plan_filtered_rows(struct ei_plan_ctx *ctx, const struct ei_plan_blo
  * narrow a range that most of them will be there. 0: nobody knows. */
 double ei_plan_values_of(const struct ei_plan_ctx *ctx, const struct ei_plan_scope *s,
                          struct json_object *expression);
+/* The same of the first expressions of a list together, at most. */
+double ei_plan_groups_of(const struct ei_plan_ctx *ctx, const struct ei_plan_scope *s,
+                         struct json_object *list, size_t keys);
 
 /* ---- from.c ---- */
 /* Is a join right when one side is divided among tasks that all have the whole other side? */
@@ -366,6 +370,7 @@ struct json_object *ei_plan_send_arguments(struct ei_plan_sending *s,
  * the group columns (its first ones); the last stage over its exchange. */
 const char *ei_plan_add_item(struct ei_plan_ctx *ctx, struct json_object *list,
                              struct json_object *item_owned, const char *name);
+void ei_plan_group_by_first(struct json_object *node, size_t count); /* of its select list */
 const char *ei_plan_item_name(struct json_object *expression, const char *otherwise);
 int ei_plan_aggregate_send(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_agg *a,
                            struct ei_plan_frag *first, struct ei_plan_frag *last,
@@ -479,6 +484,8 @@ void ei_plan_extremes(struct ei_plan_ctx *ctx, struct json_object *node);
 /* ---- guard.c, lambda.c ---- */
 /* Constructs that only make sense in one place, anywhere in the query. */
 int ei_plan_guard(struct ei_plan_ctx *ctx, struct json_object *tree);
+/* Do the rows of a stage, whose query has passed the guard, follow from its inputs alone? */
+bool ei_plan_is_steady(struct ei_plan_ctx *ctx, struct json_object *tree);
 /* Gives the parameters of lambdas names that no column has. */
 int ei_plan_name_parameters(struct ei_plan_ctx *ctx, struct json_object *tree);
 
@@ -492,8 +499,14 @@ bool ei_plan_spell(struct ei_plan_ctx *ctx,
 struct json_object *ei_plan_fold(struct ei_plan_ctx *ctx, struct json_object *tree);
 bool ei_plan_is_always(struct json_object *condition); /* of a join: none, true, 1 = 1 */
 
-/* ---- ungrouped.c ---- */
+/* ---- ungrouped.c, beside.c ---- */
+/* Is it known that the first expressions of the list have few values, beside the block's rows? */
+bool ei_plan_has_few_groups(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                            struct json_object *list, size_t keys);
 /* Of the last stage, which groups the block's rows by its first `keys` columns. */
 void ei_plan_offer_ungrouped(struct ei_plan_ctx *ctx, const struct ei_plan_block *b, size_t keys);
+/* Of the same stage, whose keys behind the groups are arguments of DISTINCT calls. */
+void ei_plan_sums_beside(struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                         const struct ei_plan_agg *a, size_t keys);
 
 #endif

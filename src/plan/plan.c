@@ -1,12 +1,15 @@
 /* The entry: names the tables, checks the query against their schemas, plans, and compares what the
  * plan gives with what the query gives. */
 #include "plan/internal.h"
+#include "model/shelf.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* Levels of the tree, up to six for a subquery: planning takes the third power of it. */
 #define DEPTH_MAX 300
+#define COUNTED_FILES_MAX 16
+#define COUNTED_ROWS_MAX 10000000
 
 struct planning {
     struct ei_plan_ctx ctx;
@@ -128,6 +131,22 @@ static void reason_without_splits(struct ei_plan_ctx *ctx) {
                                                    : "its tables are too small to split");
 }
 
+/* count(*) of a few Parquet files here stands in their footers: a second stage would take longer.
+ * Who sets the size of partitions wants to see stages. */
+static bool counts_footers(const struct ei_plan_ctx *ctx, struct json_object *node) {
+    struct json_object *list = ei_tree_get(node, "select_list"), *count = ei_tree_at(list, 0);
+    const struct ei_plan_relation *r = ctx->inputs[0].relation;
+    if (ctx->input_count != 1 || ctx->env->partition_rows > 0 || ei_tree_len(list) != 1 ||
+        !ei_tree_is(count, "function_name", "count_star") || ei_tree_get(count, "filter") != NULL ||
+        !ei_tree_is(ei_tree_get(node, "from_table"), "table_name", ctx->inputs[0].name) ||
+        ei_tree_get(node, "where_clause") != NULL ||
+        ei_tree_len(ei_tree_get(node, "group_expressions")) > 0)
+        return false;
+    return r->input->kind == EIDER__V1__SOURCE_KIND__SOURCE_PARQUET && r->input->cache[0] == '\0' &&
+           r->rows <= COUNTED_ROWS_MAX && r->whole->n_slices <= COUNTED_FILES_MAX &&
+           !ei_is_shelved(r->whole->slices[0]->path);
+}
+
 static int plan_root(struct planning *p, struct json_object *tree) {
     struct ei_plan_ctx *ctx = &p->ctx;
     ctx->root = tree;
@@ -161,6 +180,8 @@ static int plan_split(struct planning *p) {
         status = ei_plan_name_parameters(ctx, tree);
     if (status == EI_PLAN_OK)
         status = ei_plan_inline_ctes(ctx, tree);
+    if (status == EI_PLAN_OK && counts_footers(ctx, tree))
+        return ei_plan_whole(ctx, "the footers of its files have the number of rows");
     if (status == EI_PLAN_OK)
         ei_plan_settle_unions(ctx, tree);
     if (status == EI_PLAN_OK)

@@ -36,11 +36,9 @@ static bool ungroup_item(struct ei_plan_ctx *ctx, struct json_object *item, cons
     return false;
 }
 
-static bool has_few_groups(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
-                           struct json_object *list, size_t keys) {
-    double possible = 1;
-    for (size_t i = 0; i < keys; i++)
-        possible *= ei_plan_values_of(ctx, &b->scope, ei_tree_at(list, i));
+bool ei_plan_has_few_groups(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                            struct json_object *list, size_t keys) {
+    double possible = ei_plan_groups_of(ctx, &b->scope, list, keys);
     return possible > 0 && possible * FEW_GROUPS_PART < (double)b->base.rows;
 }
 
@@ -50,7 +48,7 @@ void ei_plan_offer_ungrouped(struct ei_plan_ctx *ctx, const struct ei_plan_block
     /* With other inputs, a look at the first rows would build the joins twice. */
     if (keys == 0 || spec->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH ||
         spec->n_tables != 1 || spec->n_whole_tables + spec->n_exchanges > 0 ||
-        has_few_groups(ctx, b, ei_tree_get(stage->frag.tree, "select_list"), keys))
+        ei_plan_has_few_groups(ctx, b, ei_tree_get(stage->frag.tree, "select_list"), keys))
         return;
     struct json_object *node = ei_plan_own(ctx, ei_tree_copy(stage->frag.tree));
     struct json_object *list = ei_tree_get(node, "select_list");
@@ -60,8 +58,7 @@ void ei_plan_offer_ungrouped(struct ei_plan_ctx *ctx, const struct ei_plan_block
             !ungroup_item(ctx, ei_tree_at(list, i), type))
             return;
     }
-    ei_tree_set(node, "group_expressions", json_object_new_array());
-    ei_tree_set(node, "group_sets", json_object_new_array());
+    ei_plan_group_by_first(node, 0);
     ei_tree_set(node, "modifiers", json_object_new_array());
     char *sql = NULL;
     if (ei_plan_print(ctx, node, &sql) != EI_PLAN_OK)

@@ -6,6 +6,7 @@ from unittest import mock
 
 from harness import Cluster, main, oracle, oracle_run, temporary, wait_until
 
+os.environ["EIDER_RECALL_MB"] = "0"  # test_recall.py has that
 CLUSTER = None
 HOME = temporary()
 ROWS = 400000
@@ -116,6 +117,19 @@ def test_rows_that_do_not_group_are_sent_as_they_are():
                              (f"SELECT count(DISTINCT t) AS d FROM '{path}'", True),
                              (f"SELECT k % 20000 AS g, {items} FROM '{path}' GROUP BY g ORDER BY g LIMIT 9", False)):
         assert ("ungrouped" in figures(query)) == ungrouped, figures(query)
+        CLUSTER.check_against_oracle(query)
+
+
+def test_sums_go_beside_distinct_values():
+    path = made("beside.parquet", "SELECT nullif(i % 50, 7) AS g, nullif(hash(i) % 9000, 5) AS x, md5(i::TEXT) AS t, "
+                                  "(i / 100)::DECIMAL(12, 2) AS m, nullif(i % 9, 0) AS v FROM range(1200000) t(i)")
+    sums = "count(*) AS n, count(v) AS c, avg(m) AS a, min(t) AS l, sum(v) FILTER (g > 40) AS s"
+    for query, beside in ((f"SELECT g, count(DISTINCT x) AS d, {sums} FROM '{path}' GROUP BY g", True),
+                          (f"SELECT sum(DISTINCT v) FILTER (g < 3) AS d, {sums} FROM '{path}'", True),
+                          (f"SELECT g, len(list(DISTINCT m // 9999)) AS d, {sums} FROM '{path}' GROUP BY g", False),
+                          (f"SELECT count(DISTINCT 1) AS d, {sums} FROM '{path}'", False),
+                          (f"SELECT g, count(DISTINCT x) AS d, {sums} FROM '{path}' GROUP BY ROLLUP (g)", False)):
+        assert ("UNION ALL" in figures(query)) == beside, figures(query)
         CLUSTER.check_against_oracle(query)
 
 
