@@ -168,6 +168,7 @@ static const struct ei_cli_option SQL_OPTIONS[] = {
     {"param", 'p', "NAME=VALUE", "value of $NAME in the SQL; may be given several times"},
     {"timeout", 0, "SECONDS", "cancel the query after so long"},
     {"no-progress", 0, NULL, "no progress line on a terminal"},
+    {"fresh", 0, NULL, "do all the work, also what earlier queries have done"},
     {"queue", 0, "NAME", "the queue that it runs in (default: default)"},
     {"priority", 0, "N", "higher goes first in its queue (default 0)"},
     {"max-cores", 0, "N", "hold at most so many cores at a time"},

@@ -122,6 +122,11 @@ static void add_text(const struct ei_cli *c, const char *option, const char *key
         json_object_object_add(body, key, json_object_new_string(given(c, option)));
 }
 
+static void add_flag(const struct ei_cli *c, const char *option, struct json_object *body) {
+    if (given(c, option) != NULL)
+        json_object_object_add(body, option, json_object_new_boolean(true));
+}
+
 static void add_list(const struct ei_cli *c, const char *option, const char *key,
                      struct json_object *body) {
     const char *p = given(c, option);
@@ -177,8 +182,8 @@ int ei_cli_order(const struct ei_cli *c, struct json_object *body) {
     add_list(c, "label", "labels", body);
     add_list(c, "near", "near", body);
     add_text(c, "place", "place", body);
-    if (given(c, "gang") != NULL)
-        json_object_object_add(body, "gang", json_object_new_boolean(true));
+    add_flag(c, "gang", body);
+    add_flag(c, "fresh", body);
     if (add_needs(c, body) != 0 || add_number(c, "priority", "priority", body) != 0 ||
         add_number(c, "cores", "cores", body) != 0 ||
         add_number(c, "max-cores", "max_cores", body) != 0 ||

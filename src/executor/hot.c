@@ -10,16 +10,12 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "duck/packed_scan.h"
-#include "duck/slice.h"
-#include "duck/table_facts.h"
 #include "executor/internal.h"
-#include "model/shelf.h"
 #include "text/mentions.h"
 
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define DEFAULT_PERCENT 25          /* of an executor's memory */
 #define UNIT_BYTES_MIN (512u << 10) /* on average; less is read from the file as fast */
@@ -135,22 +131,11 @@ static bool may_be_kept(const struct hot *h, const Eider__V1__TableInput *in,
            (h->eager || bytes / split->n_slices >= UNIT_BYTES_MIN);
 }
 
-/* NULL: the file is not as it was planned, or could change again without its times showing it. */
 static char *name_of(const struct hot *h, const Eider__V1__StageSpec *spec,
                      const Eider__V1__TableInput *in, const Eider__V1__FileSlice *s) {
-    struct stat st;
-    struct ei_error ignored;
     struct ei_buf more = {0};
-    bool grown;
-    if (stat(s->path, &st) != 0 || ei_slice_check(s, &grown, &ignored) != 0 || grown)
+    if (!ei_unit_identity(s, h->eager, &more))
         return NULL;
-    if (ei_is_shelved(s->path)) /* its path says what is in it */
-        st = (struct stat){0};
-    long long changed_ns = st.st_ctim.tv_sec * 1000000000LL + st.st_ctim.tv_nsec;
-    if (!h->eager && changed_ns > ei_unix_ms() * 1000000 - EI_TABLE_SETTLE_NS)
-        return NULL;
-    ei_buf_printf(&more, "%lld %llu %llu", changed_ns, (unsigned long long)st.st_ino,
-                  (unsigned long long)st.st_dev);
     /* Text is read in a time zone, also that of paths. Else all sessions share the rows. */
     bool typed = in->kind == EIDER__V1__SOURCE_KIND__SOURCE_PARQUET &&
                  strstr(in->options, "hive_types") == NULL;

@@ -6,6 +6,7 @@
  *   files.c  a task whose rows go into files for people
  *   cache.c  tables that CACHE TABLE keeps in memory
  *   hot.c    columns that are kept because they are read often; units.c helps
+ *   recall.c small outputs that are kept because their tasks come again
  *   reduce.c whether a task groups its rows before it sends them
  *   stacks.c where a task is now
  *   owner.c  whose it is: her account, and what she may see
@@ -67,8 +68,9 @@ struct engine {
     uint64_t memory_bytes;      /* of the whole executor; changed when nothing is being opened */
     uint64_t slot_memory_bytes; /* a task's part */
     struct cache *cache;
-    struct hot *hot;      /* may be NULL, as may */
-    struct ei_memo *memo; /* of reduce.c */
+    struct hot *hot;         /* may be NULL, as may */
+    struct ei_memo *memo;    /* of reduce.c, and */
+    struct ei_memo *outputs; /* of recall.c */
     uint32_t slots;
 };
 
@@ -86,6 +88,9 @@ void ei_run_destroy(struct run *r);
 
 /* task.c */
 void ei_task_execute(struct engine *engine, struct run *r);
+/* Of an input with so many partitions: it was gathered or broadcast. */
+bool ei_task_reads_all(const Eider__V1__RunTask *m, const Eider__V1__ExchangeInput *in,
+                       uint32_t partitions);
 void ei_engine_reopen(struct engine *engine, struct run *r);
 void ei_engine_trim(struct engine *engine);
 void ei_engine_sweep(struct engine *engine);
@@ -127,11 +132,23 @@ void ei_hot_count(const struct hot_lease *l, Eider__V1__TaskStats *stats); /* of
 
 /* units.c. The caller frees *out, whose paths are the split's, and the name. */
 size_t ei_units_of(const Eider__V1__Split *split, Eider__V1__FileSlice **out);
+/* Appends what tells the file from its other versions. False: it is not as it was planned, or could
+ * change again without its times showing it. */
+bool ei_unit_identity(const Eider__V1__FileSlice *s, bool however_young, struct ei_buf *out);
 /* A hash of all that its rows follow from. */
 char *ei_unit_name(const Eider__V1__TableInput *in, const Eider__V1__FileSlice *s,
                    const char *more);
 int ei_unit_bind(duckdb_connection c, const Eider__V1__TableInput *in, Eider__V1__FileSlice *s,
                  struct ei_duck_table **out, struct ei_error *e);
+
+/* recall.c */
+struct recall {
+    char name[65]; /* of the task's output; empty: it is not to be kept */
+};
+struct ei_memo *ei_recall_create(uint64_t memory_bytes);
+/* True: the run has the output and figures of an earlier one. */
+bool ei_recall_output(struct ei_memo *outputs, struct run *r, struct recall *asked);
+void ei_recall_keep(struct ei_memo *outputs, const struct run *done, const struct recall *asked);
 
 /* reduce.c. With the task's table bound, of about so many rows. */
 bool ei_reduce_is_futile(struct engine *engine, duckdb_connection c, const Eider__V1__RunTask *m,

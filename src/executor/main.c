@@ -353,6 +353,7 @@ static void setup(struct executor *x, const Eider__V1__ExecutorSetup *m, uint64_
     x->engine.cache = ei_cache_create();
     x->engine.hot = ei_hot_create();
     x->engine.memo = ei_memo_create(MEMO_BYTES);
+    x->engine.outputs = ei_recall_create(m->memory_bytes);
     ei_hot_limit(x->engine.hot, m->memory_bytes, 0);
     x->slots = ei_slots_create(&x->engine, x->engine.slots, &x->finished);
     open_database(x);

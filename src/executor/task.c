@@ -110,6 +110,11 @@ static bool has_others(const Eider__V1__StageSpec *spec) {
     return spec->n_exchanges + spec->n_tables + spec->n_whole_tables > 1;
 }
 
+bool ei_task_reads_all(const Eider__V1__RunTask *m, const Eider__V1__ExchangeInput *in,
+                       uint32_t partitions) {
+    return partitions == 1 || m->partition_count == 0 || in->whole;
+}
+
 static int bind_exchange(struct task *t, const Eider__V1__ExchangeInput *in,
                          struct bound_exchange *x, struct ei_error *e) {
     struct ei_bind_options o = {.first_partition = t->m->first_partition,
@@ -121,7 +126,7 @@ static int bind_exchange(struct task *t, const Eider__V1__ExchangeInput *in,
     size_t bad = EI_NO_PART;
     gather_parts(t, in, x);
     uint32_t partitions = x->part_count ? partitions_of(x->parts[0].path) : 1;
-    if (partitions == 1 || o.partition_count == 0 || in->whole) { /* gathered, broadcast */
+    if (ei_task_reads_all(t->m, in, partitions)) {
         o.first_partition = 0;
         o.partition_count = partitions;
         o.whole = has_others(t->m->spec) && (partitions == 1 || in->whole);
@@ -477,6 +482,17 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     return rc;
 }
 
+static int run_or_recall(struct task *t, struct ei_error *e) {
+    struct ei_memo *outputs = is_repeatable(t->m->spec) ? t->engine->outputs : NULL;
+    struct recall asked;
+    if (ei_recall_output(outputs, t->run, &asked))
+        return 0;
+    if (run_on_connection(t, e) != 0)
+        return -1;
+    ei_recall_keep(outputs, t->run, &asked);
+    return 0;
+}
+
 void ei_task_execute(struct engine *engine, struct run *r) {
     const Eider__V1__StageSpec *spec = r->m->spec;
     struct task t = {.engine = engine, .run = r, .m = r->m};
@@ -484,7 +500,7 @@ void ei_task_execute(struct engine *engine, struct run *r) {
     uint64_t cpu_us = thread_cpu_us(), starved_us = ei_thread_starved_us();
     t.exchanges = ei_calloc(spec->n_exchanges + 1, sizeof *t.exchanges);
     t.tables = ei_calloc(spec->n_tables + spec->n_whole_tables + 1, sizeof *t.tables);
-    if (run_on_connection(&t, &r->error) == 0)
+    if (run_or_recall(&t, &r->error) == 0)
         r->error.code = EI_OK;
     else if (atomic_load(&r->stop))
         ei_fail(&r->error, EI_CANCELLED, "the task was stopped");

@@ -3,9 +3,13 @@
  */
 #include "base/hash.h"
 #include "base/mem.h"
+#include "duck/slice.h"
+#include "duck/table_facts.h"
 #include "executor/internal.h"
+#include "model/shelf.h"
 
 #include <inttypes.h>
+#include <sys/stat.h>
 
 size_t ei_units_of(const Eider__V1__Split *split, Eider__V1__FileSlice **out) {
     size_t count = 0, capacity = 0;
@@ -23,6 +27,22 @@ size_t ei_units_of(const Eider__V1__Split *split, Eider__V1__FileSlice **out) {
         }
     }
     return count;
+}
+
+bool ei_unit_identity(const Eider__V1__FileSlice *s, bool however_young, struct ei_buf *out) {
+    struct stat st;
+    struct ei_error ignored;
+    bool grown;
+    if (stat(s->path, &st) != 0 || ei_slice_check(s, &grown, &ignored) != 0 || grown)
+        return false;
+    if (ei_is_shelved(s->path)) /* its path says what is in it */
+        st = (struct stat){0};
+    long long changed_ns = st.st_ctim.tv_sec * 1000000000LL + st.st_ctim.tv_nsec;
+    if (!however_young && changed_ns > ei_unix_ms() * 1000000 - EI_TABLE_SETTLE_NS)
+        return false;
+    ei_buf_printf(out, "%lld %llu %llu ", changed_ns, (unsigned long long)st.st_ino,
+                  (unsigned long long)st.st_dev);
+    return true;
 }
 
 char *ei_unit_name(const Eider__V1__TableInput *in, const Eider__V1__FileSlice *s,

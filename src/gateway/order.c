@@ -175,7 +175,8 @@ int ei_order_read(struct json_object *body, bool admin, Eider__V1__JobSpec *orde
     char *user = NULL;
     if (text_of(body, "queue", &order->queue, e) != 0 ||
         text_of(body, "name", &order->name, e) != 0 || text_of(body, "user", &user, e) != 0 ||
-        read_numbers(body, order, e) != 0 || read_after(body, order, e) != 0 ||
+        ei_flag_member(body, "fresh", &order->fresh, e) != 0 || read_numbers(body, order, e) != 0 ||
+        read_after(body, order, e) != 0 ||
         read_texts(body, "labels", TERMS_MAX, &order->labels, &order->n_labels, e) != 0 ||
         read_place(body, order, e) != 0 || read_needs(body, order, e) != 0) {
         free(user);

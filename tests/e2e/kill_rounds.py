@@ -31,6 +31,7 @@ import data  # noqa: E402
 from harness import (SLOWER, Cluster, Skip, alive, one_sentence, oracle, own_network, parse_csv,  # noqa: E402
                      run, same_rows, silence, temporary, wait_until)
 
+os.environ["EIDER_RECALL_MB"] = "0"  # each round has work to lose
 ROWS = 20000 if FEW else 200000
 ANSWER_SECONDS = min(60 * SLOWER, 150)
 FAULTS = ("executor", "executor", "executor", "worker", "worker", "all executors", "all workers",

@@ -19,6 +19,7 @@ import time
 
 from harness import FLIGHTS, SLOWER, Cluster, Skip, oracle, own_mounts, own_network, parse_csv, run, silence, wait_until
 
+os.environ["EIDER_RECALL_MB"] = "0"  # each round has work to lose
 QUERIES = {f"SELECT x % {k} AS k, count(*) AS n, sum(x) AS s FROM range({n}) t(x) GROUP BY k ORDER BY k":
            [(str(i), str(len(range(i, n, k))), str(sum(range(i, n, k)))) for i in range(k)]
            for k, n in ((3, 3000000), (7, 2000000), (2, 5000000))}

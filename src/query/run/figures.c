@@ -82,6 +82,11 @@ static void put_decisions(struct ei_local_rows *out, const Eider__V1__StageProgr
                       s->memory_rows);
         put_row(out, &line);
     }
+    if (s->recalled_tasks > 0) {
+        ei_buf_printf(&line, "  kept: %u of %u tasks gave an earlier output and read nothing",
+                      s->recalled_tasks, s->tasks);
+        put_row(out, &line);
+    }
     if (s->ungrouped_tasks > 0) {
         ei_buf_printf(&line, "  chosen: %u of %u tasks sent their rows ungrouped: few are alike",
                       s->ungrouped_tasks, s->tasks);

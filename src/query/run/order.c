@@ -21,11 +21,19 @@ static void take_text(char **to, char **from) {
     *from = (char *)protobuf_c_empty_string;
 }
 
+static void make_fresh(Eider__V1__StageSpec *s) {
+    s->steady = false;
+    if (s->alternative != NULL)
+        make_fresh(s->alternative->stage);
+}
+
 void ei_order_apply(const Eider__V1__JobSpec *given, Eider__V1__JobSpec *spec) {
     Eider__V1__JobSpec *order = ei_message_copy(&given->base);
     take_text(&spec->user, &order->user);
     take_text(&spec->queue, &order->queue);
     take_text(&spec->name, &order->name);
+    for (size_t i = 0; order->fresh && i < spec->n_stages; i++)
+        make_fresh(spec->stages[i]);
     spec->priority = order->priority;
     spec->begin_ms = order->begin_ms;
     spec->time_limit_ms = order->time_limit_ms;
