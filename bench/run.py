@@ -31,6 +31,7 @@ from exchange import exchange  # noqa: E402
 from speed import growth, peers, pyspark, tpch_and_scans  # noqa: E402
 from store import store, store_repair  # noqa: E402
 from strain import cables, crowd, worker_killed  # noqa: E402
+from systems import timed  # noqa: E402
 
 FLIGHT_QUERIES = {
     "delay by hour": f"SELECT hour(date) AS h, count(*) AS n, avg(delay) AS a, max(delay) AS m FROM '{FLIGHTS}' "
@@ -69,17 +70,8 @@ def seconds_of(call):
 
 
 def process_seconds(arguments, wanted, env):
-    """From the start of the command to its exit, without what Python's subprocess module adds (2-3 ms)."""
-    with tempfile.TemporaryFile() as out:
-        environment = dict(os.environ, **env)
-        begin = time.perf_counter()
-        pid = os.posix_spawn(EIDER, [EIDER, *arguments], environment,
-                             file_actions=[(os.POSIX_SPAWN_DUP2, out.fileno(), 1)])
-        status = os.waitpid(pid, 0)[1]
-        took = time.perf_counter() - begin
-        out.seek(0)
-        answer = out.read().decode()
-    check(status == 0 and answer == wanted, f"{' '.join(arguments)}: exit {status}, {answer}")
+    took, answer = timed([EIDER, *arguments], env)
+    check(answer == wanted, f"{' '.join(arguments)}: {answer}")
     return took
 
 

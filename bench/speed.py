@@ -56,19 +56,21 @@ def all_suites(options: Any) -> list[suites.Suite]:
 
 def tpch_and_scans(report: Any, options: Any) -> None:
     for suite in all_suites(options):
-        with systems.duckdb(suite) as one, systems.eider(suite) as usual, \
-                systems.eider(suite, EIDER_HOT_PERCENT="0") as cold:
-            times = contest(suite.queries, {"DuckDB": one, "Eider": usual, "Eider, files": cold}, min(options.runs, 5))
-        theirs, ours, files = map(repeated, times.values())
+        with systems.duckdb(suite) as one, systems.eider(suite, EIDER_RECALL_MB="32") as usual, \
+                systems.eider(suite) as hot, systems.eider(suite, EIDER_HOT_PERCENT="0") as cold:
+            times = contest(suite.queries, {"DuckDB": one, "Eider": usual, "Eider, fresh": hot, "Eider, files": cold},
+                            min(options.runs, 5))
         for number, name in enumerate(("first", "second")[:options.runs]):
             report.add(f"{suite.name}, {name} round: to an open DuckDB",
                        sum(times["Eider"][number]) / sum(times["DuckDB"][number]), "x")
-        report.add(f"{suite.name}, repeated: to an open DuckDB", sum(ours) / sum(theirs), "x", GOALS.get(suite.name))
-        report.add(f"{suite.name}, repeated, no hot columns: the same", sum(files) / sum(theirs), "x")
-        worst = max(a / b for a, b in zip(ours, theirs))
-        for number, (a, b) in enumerate(zip(ours, theirs), 1):
-            if a / b >= min(worst, 1.3):
-                report.add(f"{suite.name}, query {number}: {a * 1000:.0f} to {b * 1000:.0f} ms", a / b, "x", 1.3)
+        theirs, ours, fresh, files = map(repeated, times.values())
+        for name, mine in (("repeated", ours), ("repeated with --fresh", fresh)):
+            report.add(f"{suite.name}, {name}: to an open DuckDB", sum(mine) / sum(theirs), "x", GOALS.get(suite.name))
+            worst = max(a / b for a, b in zip(mine, theirs))
+            for number, (a, b) in enumerate(zip(mine, theirs), 1):
+                if a / b >= min(worst, 1.3):
+                    report.add(f"  query {number}: {a * 1000:.0f} to {b * 1000:.0f} ms", a / b, "x", 1.3)
+        report.add(f"{suite.name}, --fresh, no hot columns: the same", sum(files) / sum(theirs), "x")
 
 
 def growth(report: Any, options: Any) -> None:

@@ -53,7 +53,8 @@ def cables(report: Any, options: Any) -> None:
             for machine in all_of_them[count // 2 or 1:count]:
                 machine.start("worker", token, "--host-id", machine.address)
             wait_until(lambda: first.cli("node", "list").stdout.count("alive") == count, 20, "the workers are there")
-            times = contest(suite.queries, {"DuckDB": one, "Eider": systems.command_of(first, suite)}, 3)
+            ask = systems.command_of(first, suite, first.program)
+            times = contest(suite.queries, {"DuckDB": one, "Eider": ask}, 3)
             theirs, ours = (sum(repeated(t)) for t in times.values())
             report.add(f"TPC-H SF1, {count} x 1 core at 1 Gbit/s: to an open DuckDB", ours / theirs, "x")
 

@@ -4,13 +4,14 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 import time
 from typing import Any, Callable, Iterator, Optional
 from unittest import mock
 
 from suites import Suite
 
-from harness import Cluster, parse_csv
+from harness import EIDER, Cluster, parse_csv
 from oracle import Oracle
 
 PEERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "peers")
@@ -18,15 +19,25 @@ Rows = list[tuple[Optional[str], ...]]
 Ask = Callable[[str], tuple[float, Optional[Rows]]]  # no rows: it cannot run this query
 
 
-def command_of(cluster: Any, suite: Suite) -> Ask:
+def timed(command: list[str], env: dict[str, str]) -> tuple[float, str]:
+    """A command from start to exit, without what Python's subprocess module adds (2-3 ms); and its output."""
+    with tempfile.TemporaryFile("w+") as out:
+        environment = dict(os.environ, **env)
+        begin = time.perf_counter()
+        pid = os.posix_spawn(command[0], command, environment, file_actions=[(os.POSIX_SPAWN_DUP2, out.fileno(), 1)])
+        status = os.waitpid(pid, 0)[1]
+        took = time.perf_counter() - begin
+        if status != 0:
+            sys.exit(f"bench: {' '.join(command)} fails")
+        out.seek(0)
+        return took, out.read()
+
+
+def command_of(cluster: Any, suite: Suite, program: str = EIDER) -> Ask:
     """The whole `eider sql`, from start to exit."""
     def ask(sql: str) -> tuple[float, Rows]:
-        begin = time.perf_counter()
-        done = cluster.cli("sql", "-o", "csv", sql, timeout=900)
-        took = time.perf_counter() - begin
-        if done.returncode != 0:
-            sys.exit(f"bench: {sql} fails: {done.stderr}")
-        return took, parse_csv(done.stdout)[1:]
+        took, text = timed([program, "sql", "-o", "csv", sql], {"EIDER_DATA_DIR": cluster.directory})
+        return took, parse_csv(text)[1:]
     for name, files in suite.tables.items():
         ask(f"CREATE OR REPLACE EXTERNAL TABLE {name} AS FROM '{files}'")
     return ask

@@ -21,6 +21,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "oracle"))
 from harness import Cluster, children, cpu_seconds, descendants, oracle_run, parse_csv, run, same_rows, tool  # noqa: E402
 import data  # noqa: E402
 
+os.environ["EIDER_RECALL_MB"] = "0"  # for all of bench/: a repeated query does its work again
 TABLES = ("lineitem", "orders", "partsupp", "part", "customer", "supplier", "nation", "region")
 QUERIES = os.path.join(ROOT, "tests", "golden", "plan", "tpch_%02d.sql")
 GENERATOR = os.path.join(ROOT, "bench", "peers", "build", "python", "bin", "tpchgen-cli")
