@@ -171,7 +171,8 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
     if (f->spread == EI_PLAN_SPLIT)
         spec->tasks = (uint32_t)spec->n_splits;
     else
-        spec->tasks = f->spread == EI_PLAN_HASH ? f->partitions : 1;
+        spec->tasks =
+            f->spread == EI_PLAN_HASH ? ei_plan_partition_tasks(ctx, spec, f->partitions) : 1;
     EI_ASSERT(spec->tasks > 0);
     uint64_t rows = ctx->env->partition_rows;
     if (f->spread == EI_PLAN_HASH && !fixed)

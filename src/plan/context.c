@@ -7,6 +7,7 @@
 
 /* Below this many rows a task its own start costs more than it saves. */
 #define ROWS_A_PARTITION 50000
+#define PARTITIONS_MAX 128 /* unless there are more slots */
 
 void ei_plan_schema_release(struct ei_plan_schema *s) {
     for (size_t i = 0; i < s->count; i++) {
@@ -312,7 +313,8 @@ uint32_t ei_plan_partitions(const struct ei_plan_ctx *ctx, uint64_t rows) {
     uint64_t size = ctx->env->partition_rows > 0 ? ctx->env->partition_rows : ROWS_A_PARTITION;
     uint64_t wanted = rows / size + 1;
     uint64_t slots = ctx->env->slots == 0 ? 1 : ctx->env->slots;
-    return (uint32_t)EI_MIN(wanted, slots);
+    uint64_t rounds = EI_MIN(rows / EI_PLAN_CACHED_ROWS, PARTITIONS_MAX) / slots;
+    return (uint32_t)EI_MIN(wanted, slots * EI_MAX(rounds, 1u));
 }
 
 /* One list: types whose equal values have one representation. Floats (-0.0, NaN), intervals

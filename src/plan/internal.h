@@ -21,6 +21,8 @@ enum ei_plan_status {
 #define EI_PLAN_REASON_MAX 400
 /* A table below this part of the broadcast limit is rather read by every task than moved. */
 #define EI_PLAN_TINY_PART 16
+/* A row costs three times as much in a hash table that no cache of a processor holds. */
+#define EI_PLAN_CACHED_ROWS 2000000
 
 /* A name that stage SQL may use in FROM: a table of files or the output of an earlier stage. */
 struct ei_plan_input {
@@ -131,6 +133,9 @@ void ei_plan_merge_same(Eider__V1__JobSpec *job);
 /* ---- splits.c ---- */
 /* Fewer splits, if every task has much to read whole beside its own. */
 void ei_plan_merge_splits(const struct ei_plan_ctx *ctx, Eider__V1__StageSpec *spec);
+/* Likewise no more tasks than slots for so many partitions. */
+uint32_t ei_plan_partition_tasks(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec,
+                                 uint32_t partitions);
 
 /* A stage like this one of another fragment with the same columns; NULL if that cannot be. */
 Eider__V1__StageSpec *ei_plan_respec(struct ei_plan_ctx *ctx, const struct ei_plan_stage *like,

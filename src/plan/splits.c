@@ -1,5 +1,5 @@
-/* How many tasks a scan gets. Every task builds its joins with what all tasks read whole anew: with
- * large such inputs fewer tasks read more each. */
+/* How many tasks a stage gets. Every task builds its joins with what all tasks read whole anew:
+ * with large such inputs fewer tasks read more each. */
 #include "plan/internal.h"
 
 #include <string.h>
@@ -10,18 +10,25 @@
  */
 #define REPEATED_PART_OF_LONG 12
 #define LONG_TASK_ROWS 10000000
-/* A row costs three times as much in a hash table that no cache of a processor holds. */
-#define CACHED_ROWS 2000000
 #define PASSED_OVER_PART 16 /* of a row's cost, where it is only read and left out */
 
 static uint64_t repeated_rows(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec) {
     uint64_t rows = 0;
     for (size_t i = 0; i < spec->n_whole_tables; i++)
         rows += ei_plan_input_find(ctx, spec->whole_tables[i]->name)->relation->rows;
-    for (size_t i = 0; i < spec->n_exchanges; i++)
-        rows += ctx->stages[spec->exchanges[i]->stage]->spec->estimated_rows /
-                (spec->exchanges[i]->bounded_column > 0 ? PASSED_OVER_PART : 1);
+    for (size_t i = 0; i < spec->n_exchanges; i++) {
+        const Eider__V1__ExchangeInput *x = spec->exchanges[i];
+        const Eider__V1__StageSpec *from = ctx->stages[x->stage]->spec;
+        if (x->whole || from->partitions == 1)
+            rows += from->estimated_rows / (x->bounded_column > 0 ? PASSED_OVER_PART : 1);
+    }
     return rows;
+}
+
+uint32_t ei_plan_partition_tasks(const struct ei_plan_ctx *ctx, const Eider__V1__StageSpec *spec,
+                                 uint32_t partitions) {
+    bool little = repeated_rows(ctx, spec) <= EI_PLAN_CACHED_ROWS / REPEATED_PART_OF_LONG;
+    return little ? partitions : EI_MIN(partitions, EI_MAX(ctx->env->slots, 1u));
 }
 
 /* Than one for each slot. */
@@ -29,7 +36,7 @@ static uint64_t more_tasks(uint64_t rows, uint64_t repeated, uint64_t slots) {
     uint64_t short_ones = rows / LONG_TASK_ROWS,
              wanted = short_ones - EI_MIN(short_ones, slots - 1);
     uint64_t affordable =
-        rows / REPEATED_PART_OF_LONG / repeated / (repeated > CACHED_ROWS ? 3 : 1);
+        rows / REPEATED_PART_OF_LONG / repeated / (repeated > EI_PLAN_CACHED_ROWS ? 3 : 1);
     return EI_MAX(rows / REPEATED_PART / repeated, EI_MIN(wanted, affordable));
 }
 
