@@ -6,6 +6,7 @@
  *   files.c  a task whose rows go into files for people
  *   cache.c  tables that CACHE TABLE keeps in memory
  *   hot.c    columns that are kept because they are read often; units.c helps
+ *   ahead.c  chunks of Parquet files, asked of the disk before DuckDB wants them
  *   recall.c small outputs that are kept because their tasks come again
  *   reduce.c whether a task groups its rows before it sends them
  *   stacks.c where a task is now
@@ -72,6 +73,7 @@ struct engine {
     struct ei_memo *memo;    /* of reduce.c, and */
     struct ei_memo *outputs; /* of recall.c */
     uint32_t slots;
+    int io_fd; /* for ahead.c; 0 or less: none */
 };
 
 /* slots.c */
@@ -140,6 +142,13 @@ char *ei_unit_name(const Eider__V1__TableInput *in, const Eider__V1__FileSlice *
                    const char *more);
 int ei_unit_bind(duckdb_connection c, const Eider__V1__TableInput *in, Eider__V1__FileSlice *s,
                  struct ei_duck_table **out, struct ei_error *e);
+
+/* ahead.c */
+/* While the process is still its account's to look at. */
+int ei_ahead_open_counts(void);
+/* From the task's thread. NULL, which the next one takes, too: there is nothing to ask for. */
+struct ahead *ei_ahead_begin(const struct engine *engine, const Eider__V1__RunTask *m);
+void ei_ahead_end(struct ahead *a);
 
 /* recall.c */
 struct recall {

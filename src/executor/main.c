@@ -464,12 +464,14 @@ int ei_executor_main(int argc, char **argv) {
     (void)umask(022); /* what people's statements write is for others, too */
     view = view && ei_view_begin();
     mallopt(M_ARENA_MAX, 2); /* an arena a thread keeps too much */
+    int io_fd = ei_ahead_open_counts();
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0)
         ei_log(EI_LOG_WARN, "the executor cannot give up privileges");
     ei_owner_prepare();
     struct executor *x = ei_calloc(1, sizeof *x);
     x->held_end = &x->held;
     x->has_view = view;
+    x->engine.io_fd = io_fd;
     if (uv_loop_init(&x->loop) != 0 || start(x) != 0) {
         ei_log(EI_LOG_ERROR, "an executor is started by its worker, over descriptor %d", WORKER_FD);
         return 2;

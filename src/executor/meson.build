@@ -1,5 +1,6 @@
 executor_lib = static_library('ei_executor',
   'main.c',
+  'ahead.c',
   'slots.c',
   'stacks.c',
   'task.c',

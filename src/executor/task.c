@@ -464,10 +464,13 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     if (rc == 0 && stopped(t, e)) {
         rc = -1;
     } else if (rc == 0) {
+        bool from_files = t->table_count > 0 && t->tables[0].files != NULL;
+        struct ahead *ahead = from_files ? ei_ahead_begin(t->engine, t->m) : NULL;
         rc = t->m->spec->files != NULL ? ei_task_write_files(t->run, t->connection, e)
                                        : write_output(t, e);
         while (rc != 0 && bind_missed(t, e))
             rc = write_output(t, e);
+        ei_ahead_end(ahead);
         if (rc != 0)
             explain(t, e);
         if (check_tables(t, e) != 0 || (rc == 0 && check_exchanges(t, e) != 0))

@@ -108,6 +108,15 @@ def test_memory_is_bounded_and_can_be_turned_off():
             assert cluster.csv(query) == oracle(query)
 
 
+def test_asking_the_disk_ahead_changes_no_answer():
+    path = made("cold.parquet", "SELECT i, md5(i::TEXT) AS a, md5((-i)::TEXT) AS b FROM range(3000000) t(i)")
+    for query in (f"SELECT sum(hash(b)) FROM '{path}'", f"SELECT a FROM '{path}' WHERE a LIKE '000%' LIMIT 300"):
+        with open(path, "rb") as f:
+            os.fsync(f.fileno())
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        assert CLUSTER.csv(query)[1] == oracle(query)[1]
+
+
 def test_rows_that_do_not_group_are_sent_as_they_are():
     path = made("many.parquet", "SELECT hash(i) % 3000000 AS k, nullif(i % 9, 0) AS v, md5(i::TEXT) AS t "
                                 "FROM range(1200000) t(i)")
