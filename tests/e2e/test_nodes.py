@@ -37,7 +37,7 @@ def test_cordon_and_resume():
     order("cordon", "worker-1", "--reason", "a new disk")
     assert nodes()["worker-1"]["state"] == "cordoned" and nodes()["worker-1"]["reason"] == "a new disk"
     for _ in range(3):
-        CLUSTER.sql(f"SELECT count(*) FROM '{FLIGHTS}'")
+        CLUSTER.sql(f"SELECT count(delay) FROM '{FLIGHTS}'")
     last = CLUSTER.rest("GET", "/v1/jobs?limit=1")[1]["jobs"][0]["id"]
     stages = CLUSTER.rest("GET", f"/v1/jobs/{last}")[1]["stages"]
     assert {w["name"] for s in stages for w in s["workers"]} == {"worker-2"}

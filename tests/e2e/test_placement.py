@@ -5,7 +5,7 @@ from harness import Cluster, FLIGHTS, main, one_sentence, wait_until
 
 CLUSTER = None
 LONG = "SELECT sum(hash(r.range)) FROM range(100000000000) r"
-SCAN = f"SELECT count(*) AS n FROM '{FLIGHTS}'"
+SCAN = f"SELECT count(delay) AS n FROM '{FLIGHTS}'"
 
 
 def submit(*arguments):

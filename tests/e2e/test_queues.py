@@ -54,7 +54,7 @@ def queues():
 
 
 def test_submit_wait_result():
-    number = submit(f"SELECT count(*) AS n FROM '{FLIGHTS}'")
+    number = submit(f"SELECT count(delay) AS n FROM '{FLIGHTS}'")
     done = CLUSTER.cli("job", "wait", str(number))
     assert done.returncode == 0, done.stderr
     for _ in range(2):

@@ -116,14 +116,15 @@ static void world_init(struct world *w, unsigned rows, unsigned partitions) {
         must(w->original, view);
         free(view);
         bool large = i < 3 || i == 5;
-        /* The planner is told of many rows, so that it makes as many partitions as there are slots.
+        /* The planner is told of many rows, so that it makes a partition for each slot, or more.
          */
-        w->tables[i] = (struct plan_env_table){.name = NAMES[i],
-                                               .columns = COLUMNS[i],
-                                               .rows = large ? 10000000 - i : 100000,
-                                               .bytes = large ? 1000000000 - i : 5000,
-                                               .splits = i < 4 ? w->splits : 0,
-                                               .apart = i == 0 ? "id" : NULL};
+        w->tables[i] = (struct plan_env_table){
+            .name = NAMES[i],
+            .columns = COLUMNS[i],
+            .rows = large ? (partitions == 1 ? 1000000 : 10000000) - i : 100000,
+            .bytes = large ? 1000000000 - i : 5000,
+            .splits = i < 4 ? w->splits : 0,
+            .apart = i == 0 ? "id" : NULL};
     }
     w->planner = plan_env_create(w->tables, EI_ARRAY_LEN(NAMES), partitions, 50000000);
     plan_env_partition_rows(w->planner, 1);
@@ -173,7 +174,7 @@ struct piece {
 };
 
 static void bind_exchange(struct world *w, const Eider__V1__JobSpec *job,
-                          const Eider__V1__ExchangeInput *x, uint32_t task,
+                          const Eider__V1__ExchangeInput *x, uint32_t task, uint32_t tasks,
                           const struct piece *piece) {
     struct ei_buf sql = {0};
     ei_buf_printf(&sql, "CREATE OR REPLACE TEMP VIEW \"%s\" AS SELECT ", x->name);
@@ -183,7 +184,8 @@ static void bind_exchange(struct world *w, const Eider__V1__JobSpec *job,
     }
     ei_buf_printf(&sql, " FROM out_%u", x->stage);
     if (partitioned(job->stages[x->stage]) && !x->whole)
-        ei_buf_printf(&sql, " WHERE \"#part\" = %u", task);
+        ei_buf_printf(&sql, " WHERE \"#part\" * %u // %u = %u", tasks,
+                      job->stages[x->stage]->partitions, task);
     if (piece->divided == x)
         ei_buf_printf(&sql, " AND rowid %% %u = %u", piece->count, piece->number);
     must(w->tasks, sql.data);
@@ -197,7 +199,7 @@ static void run_piece(struct world *w, const Eider__V1__JobSpec *job, const Eide
     for (size_t i = 0; i < s->n_whole_tables; i++)
         bind_table(w, s->whole_tables[i], s->whole_splits[i]);
     for (size_t i = 0; i < s->n_exchanges; i++)
-        bind_exchange(w, job, s->exchanges[i], task, piece);
+        bind_exchange(w, job, s->exchanges[i], task, s->tasks, piece);
     struct ei_buf sql = {0};
     if (task == 0 && piece->number == 0)
         ei_buf_printf(&sql, "CREATE OR REPLACE TEMP TABLE out_%u AS ", s->id);
@@ -239,11 +241,15 @@ static void run_task(struct world *w, const Eider__V1__JobSpec *job, const Eider
 
 /* A stage that reads two hash exchanges needs them cut alike. */
 static void check_shape(const Eider__V1__JobSpec *job, const Eider__V1__StageSpec *s) {
+    uint32_t partitions = 0;
     for (size_t i = 0; i < s->n_exchanges; i++) {
         const Eider__V1__StageSpec *producer = job->stages[s->exchanges[i]->stage];
         assert_true(s->exchanges[i]->stage < s->id);
-        if (partitioned(producer) && !s->exchanges[i]->whole)
-            assert_int_equal(producer->partitions, s->tasks);
+        if (partitioned(producer) && !s->exchanges[i]->whole) {
+            partitions = partitions > 0 ? partitions : producer->partitions;
+            assert_int_equal(producer->partitions, partitions);
+            assert_in_range(s->tasks, 1, partitions);
+        }
         assert_true(producer->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_GATHER ||
                     s->tasks == 1);
     }
