@@ -78,15 +78,17 @@ def growth(report: Any, options: Any) -> None:
     if options.scale <= 1:
         return
     totals = []
-    for scale, runs in ((1, 3), (options.scale, 0)):
+    for scale, runs, cold in ((1, 3, False), (1, 3, True), (options.scale, 0, True)):
         directory = os.path.dirname(suites.tpch_at(options.data, scale).tables["lineitem"])
         with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="0"), Cluster(workers=2, cores=1) as cluster:
             tpch.define(cluster, directory)
-            found = tpch.measure(cluster, directory, range(1, 23), runs)[0]
+            found = tpch.measure(cluster, directory, range(1, 23), runs, cold=cold)[0]
         totals.append([sum(x) / scale for x in zip(*found.values())])
-    for what, small, large in zip(("time", "processor time", "DuckDB's time", "DuckDB's processor time"), *totals):
-        report.add(f"TPC-H: {what} for a row at SF{options.scale:g}, to SF1", large / small, "x",
-                   None if "DuckDB" in what else 1.1)
+    names = ("time", "processor time", "DuckDB's time", "DuckDB's processor time")
+    for what, warm, small, large in zip(names, *totals):
+        for source, base in (("the disk", small), ("memory", warm)):
+            report.add(f"TPC-H: {what} for a row at SF{options.scale:g}, to SF1 from {source}", large / base, "x",
+                       None if "DuckDB" in what else 1.1)
 
 
 def peers(report: Any, options: Any) -> None:

@@ -3,7 +3,7 @@ tpchgen-cli (bench/peers/setup.sh installs it), or, where that is missing, by th
 tests/oracle/data.py, which has the same shape. bench/speed.py has the figures; this shows
 processor times and memory of each query, after a warm-up:
 
-  bench/tpch.py [--sf N] [--runs N] [--only 1,5,9] [--data DIR] [--workers N] [--no-duckdb]
+  bench/tpch.py [--sf N] [--runs N] [--only 1,5,9] [--data DIR] [--workers N] [--no-duckdb] [--cold]
 """
 import argparse
 import os
@@ -60,9 +60,9 @@ def cpu_of_cluster(cluster):
     return sum(cpu_seconds(p) for p in pids)
 
 
-def duckdb_once(directory, query):
+def duckdb_once(directory, query, cold):
     """(seconds in a DuckDB that is open already, processor seconds of its whole process, rows)"""
-    leave_cache(directory)
+    leave_cache(directory, cold)
     cpu = cpu_of_children()
     done = run([tool("duckdb-oracle"), "--threads", "2", "--time", views(directory) + query], timeout=900)
     if done.returncode != 0:
@@ -104,35 +104,36 @@ def define(cluster, directory):
             sys.exit(f"bench: {done.stderr}")
 
 
-def leave_cache(directory):
+def leave_cache(directory, however_small):
     """Of data that is larger than the memory, the one who is asked second would find more there."""
     paths = [os.path.join(directory, f"{t}.parquet") for t in TABLES]
-    if sum(map(os.path.getsize, paths)) > os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"):
+    if however_small or sum(map(os.path.getsize, paths)) > os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"):
         for path in paths:
             with open(path, "rb") as f:
                 os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def measure(cluster, directory, numbers, runs, with_duckdb=True):
+def measure(cluster, directory, numbers, runs, with_duckdb=True, cold=False):
     """{query: (seconds of Eider, its processor seconds, the same of DuckDB)}, medians of interleaved runs
     after a warm-up, which itself counts if runs is 0; and the most memory of an executor. Idle ones end, so each query
     is asked for by itself."""
     found, memory = {}, 0
     for n in numbers:
         query = text_of(n)
-        leave_cache(directory)
+        leave_cache(directory, cold)
         first = eider_once(cluster, query)
         memory = max(memory, peak_bytes(cluster))
-        other = duckdb_once(directory, query) if with_duckdb else (0, 0)
+        other = duckdb_once(directory, query, cold) if with_duckdb else (0, 0)
         ours, theirs = ([], []) if runs else ([first], [other])
         if with_duckdb:
             difference = same_rows(first[2], other[2], False)
             if difference is not None:
                 sys.exit(f"bench: TPC-H query {n}: {difference}")
         for _ in range(runs):
+            leave_cache(directory, cold)
             ours.append(eider_once(cluster, query)[:2])
             memory = max(memory, peak_bytes(cluster))
-            theirs.append(duckdb_once(directory, query)[:2] if with_duckdb else (0, 0))
+            theirs.append(duckdb_once(directory, query, cold)[:2] if with_duckdb else (0, 0))
         found[n] = [statistics.median(x[i] for x in side) for side in (ours, theirs) for i in (0, 1)]
         print("  measured: TPC-H query %d: %.3f s (CPU %.2f), DuckDB %.3f s (CPU %.2f)" % (n, *found[n])
               + (": %.2f (%.2f) times" % ratios(found[n]) if with_duckdb else ""), file=sys.stderr, flush=True)
@@ -151,6 +152,7 @@ def main():
     parser.add_argument("--data", default="")
     parser.add_argument("--workers", type=int, default=2)
     parser.add_argument("--no-duckdb", action="store_true")
+    parser.add_argument("--cold", action="store_true", help="each query reads from the disk")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="eider-bench-") as home:
         directory = os.path.abspath(options.data) if options.data else home
@@ -158,7 +160,7 @@ def main():
         with Cluster(workers=options.workers, cores=1) as cluster:
             define(cluster, directory)
             found, memory = measure(cluster, directory, [int(n) for n in options.only.split(",")], options.runs,
-                                    not options.no_duckdb)
+                                    not options.no_duckdb, options.cold)
             spilled = spilled_bytes(cluster)
     total = [sum(x) for x in zip(*found.values())]
     print("total %.3f s (CPU %.2f), DuckDB %.3f s (CPU %.2f)" % tuple(total)
