@@ -147,5 +147,12 @@ def test_what_the_footers_tell_spares_a_stage():
         CLUSTER.check_against_oracle(query)
 
 
+def test_a_single_task_goes_where_it_was():
+    query = f"SELECT count(*) FROM '{made('sales.parquet')}'"
+    learn(query)
+    with Cluster(workers=3, cores=1) as cluster:
+        assert sum(recalled(query, cluster=cluster) == [True] for _ in range(6)) >= 3  # 4, but for a quarter's end
+
+
 if __name__ == "__main__":
     main(globals(), cluster={"workers": 1, "cores": 2})

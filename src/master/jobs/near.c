@@ -62,11 +62,12 @@ static const Eider__V1__TableInput *split_table(const Eider__V1__StageSpec *s) {
 
 /* Each worker has one stretch of the table, as long as its part of the cores: the same rows however
  * many tasks a plan cuts it into. Where the first stretch lies follows from the table. */
-static const char **as_before(const struct ei_master *m, const Eider__V1__StageSpec *s) {
+static const char **as_before(const struct ei_master *m, Eider__V1__Split *const *splits,
+                              size_t tasks) {
     size_t count = ei_nodes_count(m);
     const struct ei_peer **workers = ei_calloc(count, sizeof(struct ei_peer *));
-    const char **near = ei_calloc(s->n_splits, sizeof *near);
-    const char *path = s->splits[0]->slices[0]->path;
+    const char **near = ei_calloc(tasks, sizeof *near);
+    const char *path = splits[0]->slices[0]->path;
     uint64_t cores = 0;
     for (size_t i = 0; i < count; i++) {
         workers[i] = ei_node_at(m, i);
@@ -74,8 +75,8 @@ static const char **as_before(const struct ei_master *m, const Eider__V1__StageS
     }
     qsort(workers, count, sizeof(struct ei_peer *), by_name);
     size_t at = ei_hash_bytes(path, strlen(path)) % count;
-    for (uint64_t t = 0, passed = 0; cores > 0 && t < s->n_splits; t++) {
-        for (; passed + workers[at]->cores <= t * cores / s->n_splits; at = (at + 1) % count)
+    for (uint64_t t = 0, passed = 0; cores > 0 && t < tasks; t++) {
+        for (; passed + workers[at]->cores <= t * cores / tasks; at = (at + 1) % count)
             passed += workers[at]->cores;
         near[t] = workers[at]->name;
     }
@@ -89,13 +90,17 @@ const char **ei_near_hosts(const struct ei_master *m, const struct ei_job *job, 
     const Eider__V1__TableInput *table = s->n_splits == 0 ? NULL : split_table(s);
     const char **near = wished(m, job, stage);
     *wait_us = job->spec->near_wait_ms * 1000;
-    if (near != NULL || table == NULL || s->splits[0]->n_slices == 0 || ei_nodes_count(m) < 2 ||
-        s->n_splits != job->stages[stage].task_count)
+    /* One task that reads all may find its earlier output there. */
+    bool whole = s->steady && s->n_splits == 0 && s->n_exchanges == 0 && s->n_whole_splits > 0;
+    Eider__V1__Split *const *splits = whole ? s->whole_splits : s->splits;
+    size_t tasks = whole ? 1 : s->n_splits;
+    if (near != NULL || (table == NULL && !whole) || splits[0]->n_slices == 0 ||
+        ei_nodes_count(m) < 2 || tasks != job->stages[stage].task_count)
         return near;
-    if (table->cache[0] != '\0')
-        return as_before(m, s);
+    if (!whole && table->cache[0] != '\0')
+        return as_before(m, splits, tasks);
     if (job->spec->pack)
         return NULL;
     *wait_us = EI_SCHED_NO_WAIT; /* hot columns are not worth an idle core */
-    return as_before(m, s);
+    return as_before(m, splits, tasks);
 }
