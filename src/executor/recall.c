@@ -146,7 +146,7 @@ static bool write_new(const char *path, const void *data, size_t len) {
     int fd = open(path, O_CREAT | O_EXCL | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return false;
-    bool whole = write(fd, data, len) == (ssize_t)len;
+    bool whole = ei_write_all(fd, data, len, NULL) == 0;
     whole = close(fd) == 0 && whole;
     if (!whole)
         (void)unlink(path);
@@ -200,10 +200,14 @@ static bool is_sound(const struct ei_buf *bytes) {
     struct ei_exchange_file f;
     if (ei_exchange_file_open((const uint8_t *)bytes->data, bytes->len, &f, NULL) != 0)
         return false;
+    struct ei_block_view *views = ei_calloc(f.header.layout.count, sizeof *views);
     bool sound = true;
-    for (const struct ei_exchange_block *b = f.index.blocks;
-         sound && b < f.index.blocks + f.index.block_count; b++)
-        sound = ei_crc32c(0, f.data + b->offset + 8, b->bytes - 8) == b->crc;
+    for (uint32_t p = 0; p < f.index.partition_count; p++) {
+        const struct ei_exchange_partition *part = &f.index.partitions[p];
+        for (uint32_t i = 0; sound && i < part->block_count; i++)
+            sound = ei_exchange_file_block(&f, p, part->first_block + i, true, views, NULL) == 0;
+    }
+    free(views);
     ei_exchange_file_release(&f);
     return sound;
 }
