@@ -170,9 +170,10 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
         ei_plan_merge_splits(ctx, spec);
     if (f->spread == EI_PLAN_SPLIT)
         spec->tasks = (uint32_t)spec->n_splits;
+    else if (f->spread == EI_PLAN_HASH)
+        spec->tasks = fixed ? f->partitions : ei_plan_partition_tasks(ctx, spec, f->partitions);
     else
-        spec->tasks =
-            f->spread == EI_PLAN_HASH ? ei_plan_partition_tasks(ctx, spec, f->partitions) : 1;
+        spec->tasks = 1;
     EI_ASSERT(spec->tasks > 0);
     uint64_t rows = ctx->env->partition_rows;
     if (f->spread == EI_PLAN_HASH && !fixed)
