@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PREFETCH_BYTES 512
+
 struct section {
     uint8_t *data;
     size_t len, capacity;
@@ -23,6 +25,10 @@ static uint8_t *section_room(struct section *s, size_t n) {
         s->capacity = EI_MAX(s->len + n + 16, s->capacity * 2);
         s->data = ei_realloc(s->data, s->capacity);
     }
+    /* With many partitions each gets few rows at a time, and the processor cannot follow them all.
+     */
+    for (size_t ahead = 0; n < PREFETCH_BYTES && ahead < n + 64; ahead += 64)
+        __builtin_prefetch(s->data + EI_MIN(s->len + n + ahead, s->capacity), 1, 2);
     return s->data + s->len;
 }
 
