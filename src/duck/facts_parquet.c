@@ -55,7 +55,7 @@ static int add_row_groups(struct ei_facts *f, size_t file, struct ei_error *e) {
 
 /* Each task goes through the statistics of all row groups of its file: unless the cluster has slots
  * for more, so many tasks share a file, however large it is. */
-#define SPLITS_OF_A_FILE 12
+#define SPLITS_OF_A_FILE 6
 
 static int add_pieces(struct ei_facts *f, const struct ei_rows *footers, struct ei_error *e) {
     uint64_t most = f->limits->max_parquet_bytes;
