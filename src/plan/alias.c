@@ -14,8 +14,9 @@ static bool replace(void *arg, struct json_object *node) {
     struct replacing *r = arg;
     if (ei_tree_is_lambda(node))
         return false;
-    struct json_object *item = ei_plan_item_called(r->list, node);
-    if (item == NULL || ei_plan_is_column(r->s, node))
+    bool is_name = ei_tree_is_ref(node) && !ei_plan_is_column(r->s, node);
+    struct json_object *item = is_name ? ei_plan_item_called(r->list, node) : NULL;
+    if (item == NULL)
         return true;
     ei_tree_replace(node, ei_tree_copy(item));
     return false;

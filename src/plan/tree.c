@@ -11,10 +11,9 @@
 /* Planning is mostly this: an object has a dozen members at most, and what is asked for most stands
  * first, so looking along them costs less than a hash. */
 struct json_object *ei_tree_get(struct json_object *node, const char *key) {
-    if (node == NULL || !json_object_is_type(node, json_type_object))
-        return NULL;
-    const struct lh_entry *e = lh_table_head(json_object_get_object(node));
-    while (e != NULL && strcmp(lh_entry_k(e), key) != 0)
+    const struct lh_table *members = json_object_get_object(node);
+    const struct lh_entry *e = members == NULL ? NULL : lh_table_head(members);
+    while (e != NULL && (*(const char *)lh_entry_k(e) != *key || strcmp(lh_entry_k(e), key) != 0))
         e = lh_entry_next(e);
     return e != NULL ? lh_entry_v(e) : NULL;
 }
@@ -25,7 +24,8 @@ const char *ei_tree_str(struct json_object *node, const char *key) {
 }
 
 bool ei_tree_is(struct json_object *node, const char *key, const char *value) {
-    return strcmp(ei_tree_str(node, key), value) == 0;
+    const char *text = ei_tree_str(node, key);
+    return *text == *value && strcmp(text, value) == 0;
 }
 
 bool ei_tree_flag(struct json_object *node, const char *key) {
@@ -131,7 +131,15 @@ static void add(struct json_object *to, const char *key, bool constant, struct j
                                         (known != NULL ? JSON_C_OBJECT_ADD_CONSTANT_KEY : 0));
 }
 
-/* Texts and numbers are never changed, so copies share them. */
+/* A call's empty ORDER BY, or a simple type: a third of all objects, and of no interest. */
+static bool is_inert(const char *key, struct json_object *value) {
+    if (*key == 'o')
+        return strcmp(key, "order_bys") == 0 && ei_tree_len(ei_tree_get(value, "orders")) == 0;
+    return (*key == 't' || *key == 'c') && ei_tree_get(value, "id") != NULL &&
+           ei_tree_get(value, "type_info") == NULL;
+}
+
+/* Those, texts and numbers are never changed, so copies share them. */
 struct json_object *ei_tree_copy(struct json_object *node) {
     if (json_object_is_type(node, json_type_array)) {
         size_t n = json_object_array_length(node);
@@ -144,8 +152,11 @@ struct json_object *ei_tree_copy(struct json_object *node) {
         return json_object_get(node);
     struct json_object *copy = json_object_new_object();
     const struct lh_entry *e = lh_table_head(json_object_get_object(node));
-    for (; e != NULL; e = lh_entry_next(e))
-        add(copy, lh_entry_k(e), lh_entry_k_is_constant(e), ei_tree_copy(lh_entry_v(e)));
+    for (; e != NULL; e = lh_entry_next(e)) {
+        struct json_object *value = lh_entry_v(e);
+        add(copy, lh_entry_k(e), lh_entry_k_is_constant(e),
+            is_inert(lh_entry_k(e), value) ? json_object_get(value) : ei_tree_copy(value));
+    }
     return copy;
 }
 
@@ -371,15 +382,17 @@ void ei_tree_replace(struct json_object *dst, struct json_object *src_owned) {
 }
 
 static void walk(struct json_object *node, ei_tree_visit visit, void *ctx, bool block_only) {
-    if (json_object_is_type(node, json_type_array)) {
+    enum json_type type = json_object_get_type(node);
+    if (type == json_type_array) {
         for (size_t i = 0; i < json_object_array_length(node); i++)
             walk(json_object_array_get_idx(node, i), visit, ctx, block_only);
         return;
     }
-    if (!json_object_is_type(node, json_type_object) || !visit(ctx, node))
+    if (type != json_type_object || !visit(ctx, node))
         return;
     json_object_object_foreach(node, key, value) {
-        if (block_only && strcmp(key, "subquery") == 0)
+        if (value == NULL || is_inert(key, value) ||
+            (block_only && *key == 's' && strcmp(key, "subquery") == 0))
             continue;
         walk(value, visit, ctx, block_only);
     }

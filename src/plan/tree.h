@@ -73,7 +73,8 @@ void ei_tree_replace(struct json_object *dst, struct json_object *src_owned);
 void ei_tree_set_str(struct json_object *node, const char *key, const char *value);
 void ei_tree_set(struct json_object *node, const char *key, struct json_object *value_owned);
 
-/* Calls visit for node and every object below, parents first; false from visit = not below it. */
+/* Calls visit for node and every object below but simple types and empty ORDER BYs of calls,
+ * parents first; false from visit = not below it. */
 typedef bool (*ei_tree_visit)(void *ctx, struct json_object *node);
 void ei_tree_walk(struct json_object *node, ei_tree_visit visit, void *ctx);
 /* Visits what belongs to expressions of one block only: not the insides of subqueries. */
