@@ -4,6 +4,7 @@ executable('duckdb-oracle', 'oracle.c',
   link_args: [libduckdb, '-Wl,-rpath,' + fs.parent(libduckdb)])
 executable('gen-access-log', 'gen_access_log.c')
 executable('eider-one-process', 'one_process/main.c', 'one_process/job.c', 'one_process/rows.c',
+  '../tests/checking.c',
   dependencies: [query_dep, executor_dep, sched_dep, json_c_dep])
 # The program as its next versions may be, with other numbers of the protocol and of the state: for the test of an upgrade.
 foreach name, version : {'eider-next': [2, 7], 'eider-later': [3, 8]}

@@ -12,6 +12,8 @@
 #include <duckdb.h>
 
 #define EI_DUCK_FUNCTIONS(X)                                                                       \
+    X(duckdb_add_replacement_scan)                                                                 \
+    X(duckdb_create_uint64)                                                                        \
     X(duckdb_open_ext)                                                                             \
     X(duckdb_close)                                                                                \
     X(duckdb_connect)                                                                              \
@@ -19,6 +21,8 @@
     X(duckdb_interrupt)                                                                            \
     X(duckdb_library_version)                                                                      \
     X(duckdb_create_config)                                                                        \
+    X(duckdb_replacement_scan_add_parameter)                                                       \
+    X(duckdb_replacement_scan_set_function_name)                                                   \
     X(duckdb_set_config)                                                                           \
     X(duckdb_destroy_config)                                                                       \
     X(duckdb_query)                                                                                \

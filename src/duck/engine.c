@@ -123,6 +123,10 @@ const char *ei_duck_usual_settings(const struct ei_duck_engine *engine) {
     return engine->usual_settings.data;
 }
 
+void ei_duck_find_tables(struct ei_duck_engine *engine, duckdb_replacement_callback_t find) {
+    duckdb_add_replacement_scan(engine->database, find, NULL, NULL);
+}
+
 int ei_duck_connect(struct ei_duck_engine *engine, duckdb_connection *out, struct ei_error *e) {
     if (duckdb_connect(engine->database, out) == DuckDBSuccess)
         return 0;

@@ -28,6 +28,8 @@ struct ei_duck_engine;
 /* ei_duck_load must have been called. */
 int ei_duck_engine_open(const struct ei_duck_engine_options *o, struct ei_duck_engine **out,
                         struct ei_error *e);
+/* Before any statement runs: `find` is asked for the tables that DuckDB does not have. */
+void ei_duck_find_tables(struct ei_duck_engine *engine, duckdb_replacement_callback_t find);
 /* All connections must be closed. NULL-safe. */
 void ei_duck_engine_close(struct ei_duck_engine *engine);
 

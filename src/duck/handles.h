@@ -7,7 +7,13 @@
 
 #include <stdint.h>
 
-enum ei_handle_kind { EI_HANDLE_SINK = 1, EI_HANDLE_SOURCE = 2, EI_HANDLE_PACKED = 3 };
+enum ei_handle_kind {
+    EI_HANDLE_SINK = 1,
+    EI_HANDLE_SOURCE,
+    EI_HANDLE_PACKED,
+    EI_HANDLE_SIEVE,
+    EI_HANDLE_PHANTOM
+};
 
 uint64_t ei_handle_add(enum ei_handle_kind kind, void *object);
 void *ei_handle_get(enum ei_handle_kind kind, uint64_t handle); /* NULL if unknown */
@@ -19,7 +25,10 @@ int ei_handle_register_table(duckdb_connection c, const char *name,
                              duckdb_table_function_bind_t bind, duckdb_table_function_init_t init,
                              duckdb_table_function_init_t local_init,
                              duckdb_table_function_t function, struct ei_error *e);
-/* While such a function is bound: what its number stands for, or NULL. */
+/* A function to BOOLEAN, which is called for NULLs, too. */
+int ei_handle_register_test(duckdb_connection c, const char *name, const duckdb_type *parameters,
+                            size_t count, duckdb_scalar_function_t function, struct ei_error *e);
+/* While a table function is bound: what its number stands for, or NULL. */
 void *ei_handle_of_call(duckdb_bind_info info, enum ei_handle_kind kind);
 
 #endif

@@ -24,6 +24,7 @@
 
 #define SMALL_BYTES (4u << 20)
 #define SMALL_ROWS 100000
+#define KEYS_AT_ONCE 1024
 
 struct part {
     char *path;
@@ -50,6 +51,8 @@ struct ei_duck_source {
     struct unit *units;
     size_t unit_count, unit_capacity;
     uint64_t rows;
+    uint32_t bounded_column; /* as in the options */
+    int64_t least, most;
     struct scan *scan; /* of ei_duck_source_next, as is */
     struct local *local;
     _Atomic uint64_t rows_read, bytes_read;
@@ -195,6 +198,25 @@ static void note_bad(struct ei_duck_source *s, const struct unit *u, struct ei_e
     pthread_mutex_unlock(&s->lock);
 }
 
+static int open_unit(struct ei_duck_source *s, const struct unit *u, struct ei_block_view *views,
+                     struct ei_error *e) {
+    struct part *p = &s->parts[u->part];
+    bool checked = atomic_load_explicit(&p->checked[u->block], memory_order_acquire);
+    if (ei_exchange_file_block(&p->file, u->partition, u->block, !checked, views, e) != 0) {
+        note_bad(s, u, e);
+        return -1;
+    }
+    atomic_store_explicit(&p->checked[u->block], true, memory_order_release);
+    return 0;
+}
+
+static uint32_t node_of(const struct ei_duck_source *s, size_t column) {
+    uint32_t node = 0;
+    for (size_t c = 0; c < column; c++)
+        node = s->layout.nodes[node].next;
+    return node;
+}
+
 /* The next block that has rows; local->unit stays NULL at the end. */
 static int next_unit(struct ei_duck_source *s, struct scan *scan, struct local *local,
                      struct ei_error *e) {
@@ -203,13 +225,9 @@ static int next_unit(struct ei_duck_source *s, struct scan *scan, struct local *
     if (i >= s->unit_count)
         return 0;
     const struct unit *u = &s->units[i];
-    struct part *p = &s->parts[u->part];
-    bool checked = atomic_load_explicit(&p->checked[u->block], memory_order_acquire);
-    if (ei_exchange_file_block(&p->file, u->partition, u->block, !checked, local->views, e) != 0) {
-        note_bad(s, u, e);
+    const struct part *p = &s->parts[u->part];
+    if (open_unit(s, u, local->views, e) != 0)
         return -1;
-    }
-    atomic_store_explicit(&p->checked[u->block], true, memory_order_release);
     atomic_fetch_add_explicit(&s->bytes_read, p->file.index.blocks[u->block].bytes,
                               memory_order_relaxed);
     local->unit = u;
@@ -223,11 +241,8 @@ static int put_columns(const struct ei_duck_source *s, const struct scan *scan,
     for (size_t i = 0; i < scan->projected; i++) {
         if (scan->columns[i] == UINT32_MAX)
             continue; /* count(*) and the like: any values will do */
-        uint32_t node = 0;
-        for (uint32_t c = 0; c < scan->columns[i]; c++)
-            node = s->layout.nodes[node].next;
-        if (ei_duck_vectors_put(&s->layout, local->views, node, local->row, n,
-                                duckdb_data_chunk_get_vector(output, i)) != 0)
+        if (ei_duck_vectors_put(&s->layout, local->views, node_of(s, scan->columns[i]), local->row,
+                                n, duckdb_data_chunk_get_vector(output, i)) != 0)
             return -1;
     }
     return 0;
@@ -285,29 +300,74 @@ static void row_function(duckdb_function_info info, duckdb_data_chunk input, duc
     memset(duckdb_vector_get_data(output), 1, duckdb_data_chunk_get_size(input));
 }
 
-static int register_row(duckdb_connection c, struct ei_error *e) {
-    duckdb_scalar_function f = duckdb_create_scalar_function();
-    duckdb_logical_type any = duckdb_create_logical_type(DUCKDB_TYPE_ANY);
-    duckdb_logical_type boolean = duckdb_create_logical_type(DUCKDB_TYPE_BOOLEAN);
-    duckdb_scalar_function_set_name(f, "eider_row");
-    duckdb_scalar_function_add_parameter(f, any);
-    duckdb_scalar_function_set_return_type(f, boolean);
-    duckdb_scalar_function_set_special_handling(f);
-    duckdb_scalar_function_set_function(f, row_function);
-    duckdb_state state = duckdb_register_scalar_function(c, f);
-    duckdb_destroy_logical_type(&any);
-    duckdb_destroy_logical_type(&boolean);
-    duckdb_destroy_scalar_function(&f);
-    if (state == DuckDBSuccess)
-        return 0;
-    return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function eider_row");
-}
-
 int ei_duck_register_source(duckdb_connection c, struct ei_error *e) {
-    if (register_row(c, e) != 0)
+    static const duckdb_type ANY = DUCKDB_TYPE_ANY;
+    if (ei_handle_register_test(c, "eider_row", &ANY, 1, row_function, e) != 0)
         return -1;
     return ei_handle_register_table(c, "eider_exchange", source_bind, source_init,
                                     source_local_init, source_function, e);
+}
+
+/* ---- keys ---- */
+
+static bool has_keys(const struct ei_duck_source *s, size_t column) {
+    duckdb_type type =
+        column < s->column_count ? duckdb_get_type_id(s->types[column]) : DUCKDB_TYPE_INVALID;
+    return type == DUCKDB_TYPE_INTEGER || type == DUCKDB_TYPE_BIGINT;
+}
+
+/* Of one block. False: `take` has had enough. */
+static bool give_keys(const struct ei_duck_source *s, const struct ei_block_view *views,
+                      size_t column, ei_keys_fn take, void *arg) {
+    uint32_t node = node_of(s, column);
+    const struct ei_block_view v = views[node];
+    bool wide = s->layout.nodes[node].width == sizeof(int64_t);
+    bool bounded = column + 1 == s->bounded_column;
+    int64_t least = bounded ? s->least : INT64_MIN, most = bounded ? s->most : INT64_MAX;
+    int64_t keys[KEYS_AT_ONCE];
+    for (uint64_t row = 0; row < v.rows;) {
+        size_t count = 0;
+        for (uint64_t end = EI_MIN(row + KEYS_AT_ONCE, v.rows); row < end; row++) {
+            int64_t key = wide ? ((const int64_t *)v.data)[row] : ((const int32_t *)v.data)[row];
+            keys[count] = key;
+            count += (size_t)((key >= least) & (key <= most) & ei_is_valid(v.validity, row));
+        }
+        if (count > 0 && !take(arg, keys, count))
+            return false;
+    }
+    return true;
+}
+
+bool ei_duck_source_keys(struct ei_duck_source *s, size_t column, ei_keys_fn take, void *arg) {
+    struct local *local = new_local(s);
+    struct ei_error noted;
+    bool all = has_keys(s, column);
+    for (size_t i = 0; all && i < s->unit_count; i++)
+        all = open_unit(s, &s->units[i], local->views, &noted) == 0 &&
+              give_keys(s, local->views, column, take, arg);
+    free(local);
+    return all;
+}
+
+static bool one_is_enough(void *arg, const int64_t *keys, size_t count) {
+    (void)arg, (void)keys, (void)count;
+    return false;
+}
+
+/* Blocks without a key in the bounds are not read again. A damaged one stays, to be met then. */
+static void drop_outside(struct ei_duck_source *s) {
+    struct local *local = new_local(s);
+    struct ei_error noted;
+    size_t kept = 0;
+    for (const struct unit *u = s->units; u < s->units + s->unit_count; u++) {
+        if (open_unit(s, u, local->views, &noted) == 0 &&
+            give_keys(s, local->views, s->bounded_column - 1, one_is_enough, NULL))
+            s->rows -= s->parts[u->part].file.index.blocks[u->block].rows;
+        else
+            s->units[kept++] = *u;
+    }
+    s->unit_count = kept;
+    free(local);
 }
 
 /* ---- binding ---- */
@@ -462,6 +522,12 @@ int ei_duck_bind_exchange(duckdb_connection c, const char *view_name,
         status = take_types(s, columns, column_count, e);
     if (status == 0)
         status = open_parts(s, parts, part_count, o, &bad, e);
+    if (status == 0 && o->whole && o->bounded_column > 0 && has_keys(s, o->bounded_column - 1)) {
+        s->bounded_column = o->bounded_column;
+        s->least = o->least;
+        s->most = o->most;
+        drop_outside(s);
+    }
     if (status == 0 && view_name != NULL) {
         status = create_view(s, columns, o, e);
         if (status != 0)

@@ -56,6 +56,11 @@ void ei_duck_source_call(const struct ei_duck_source *s, struct ei_buf *sql);
  * plain types (duck/types.h) and no view, it needs no connection either. */
 int ei_duck_source_next(struct ei_duck_source *s, duckdb_data_chunk *out, struct ei_error *e);
 
+/* The values of a column, some at a time, without NULLs and what is out of bounds, while `take`
+ * says true. False: that were not all, or it is no INTEGER or BIGINT. */
+typedef bool (*ei_keys_fn)(void *arg, const int64_t *keys, size_t count);
+bool ei_duck_source_keys(struct ei_duck_source *s, size_t column, ei_keys_fn take, void *arg);
+
 /* After a statement failed: -1, *e (EI_CORRUPT) and *bad_part if it failed because of this source.
  */
 int ei_duck_source_error(const struct ei_duck_source *s, size_t *bad_part, struct ei_error *e);

@@ -185,7 +185,8 @@ static int check_directory(const char *directory, struct ei_error *e) {
                    parent, directory);
 }
 
-int ei_task_write_files(struct run *r, duckdb_connection c, struct ei_error *e) {
+int ei_task_write_files(struct run *r, duckdb_connection c, const char *select,
+                        struct ei_error *e) {
     const Eider__V1__RunTask *m = r->m;
     Eider__V1__FileOutput output = *m->spec->files, *f = &output;
     bool passing = m->local_output[0] != '\0';
@@ -197,7 +198,7 @@ int ei_task_write_files(struct run *r, duckdb_connection c, struct ei_error *e) 
     char *name = ei_asprintf("%" PRIu64 "-%u-%u-%u.tmp", m->id->job, m->id->stage, m->id->task,
                              m->id->attempt);
     char *path = ei_path_join(f->directory, name);
-    char *sql = copy_sql(f, m->spec->sql, path);
+    char *sql = copy_sql(f, select, path);
     int rc = run_copy(c, sql, &l.rows, e);
     if (rc == 0)
         rc = list_all(&l, f, name, e);

@@ -163,6 +163,20 @@ void ei_recall_keep(struct ei_memo *outputs, const struct run *done, const struc
 bool ei_reduce_is_futile(struct engine *engine, duckdb_connection c, const Eider__V1__RunTask *m,
                          uint64_t rows);
 
+/* ---- sieves.c ---- */
+struct ei_duck_source;
+struct sieves { /* of one task; begins as zeros */
+    struct ei_sieve *items[8];
+    size_t count;
+    struct ei_buf condition, text;
+};
+/* rows: of the task's split. */
+void ei_sieves_add(struct sieves *all, const struct engine *engine,
+                   const Eider__V1__ExchangeInput *in, struct ei_duck_source *keys, uint64_t rows);
+/* Valid until the next call. */
+const char *ei_sieves_text(struct sieves *all, const char *table, const char *sql);
+void ei_sieves_release(struct sieves *all);
+
 /* owner.c. Ahead, what would take time when she waits. */
 void ei_owner_prepare(void);
 /* `own`: more directories that become hers; *a: whom it runs as now. */
@@ -173,6 +187,6 @@ int ei_owner_take(const Eider__V1__ExecutorOwner *m, bool has_view, char *const 
 void ei_run_stack(struct run *r, struct ei_stacks *into);
 
 /* files.c */
-int ei_task_write_files(struct run *r, duckdb_connection c, struct ei_error *e);
+int ei_task_write_files(struct run *r, duckdb_connection c, const char *select, struct ei_error *e);
 
 #endif

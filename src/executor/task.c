@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "duck/errors.h"
 #include "duck/packed_scan.h"
+#include "duck/sieve.h"
 #include "duck/sink.h"
 #include "duck/source.h"
 #include "duck/table_input.h"
@@ -46,6 +47,7 @@ struct task {
     struct bound_exchange *exchanges; /* n_exchanges of the spec */
     struct bound_table *tables;
     size_t table_count;
+    struct sieves sieves;
     struct ei_duck_engine *own; /* a database for this task alone; mostly NULL */
 };
 
@@ -221,6 +223,12 @@ static void count_table(const struct bound_table *b, Eider__V1__TaskStats *stats
     stats->malformed_lines += counts.malformed_lines;
 }
 
+static uint64_t rows_of(const struct bound_table *b) {
+    Eider__V1__TaskStats size = EIDER__V1__TASK_STATS__INIT;
+    count_table(b, &size);
+    return size.rows_in > 0 ? size.rows_in : size.bytes_in / TEXT_ROW_BYTES;
+}
+
 static int bind_number(struct task *t, struct ei_error *e) {
     if (strstr(t->m->spec->sql, EI_TASK_FUNCTION) == NULL)
         return 0;
@@ -244,6 +252,9 @@ static int bind_inputs(struct task *t, struct ei_error *e) {
     for (size_t i = 0; i < spec->n_exchanges; i++) {
         if (stopped(t, e) || bind_exchange(t, spec->exchanges[i], &t->exchanges[i], e) != 0)
             return -1;
+        if (spec->n_tables == 1)
+            ei_sieves_add(&t->sieves, t->engine, spec->exchanges[i], t->exchanges[i].source,
+                          rows_of(&t->tables[0]));
     }
     return 0;
 }
@@ -263,23 +274,26 @@ static bool reads_parquet(const struct task *t) {
 }
 
 static const char *choose_text(struct task *t) {
-    Eider__V1__TaskStats size = EIDER__V1__TASK_STATS__INIT;
     const Eider__V1__StageSpec *spec = t->m->spec;
     /* Our readers of lines are read once: they count what is malformed. */
     if (t->table_count != 1 || !is_repeatable(spec) ||
         t->tables[0].input->kind > EIDER__V1__SOURCE_KIND__SOURCE_JSON)
         return spec->sql;
-    count_table(&t->tables[0], &size);
-    uint64_t rows = size.rows_in > 0 ? size.rows_in : size.bytes_in / TEXT_ROW_BYTES;
+    uint64_t rows = rows_of(&t->tables[0]);
     t->run->stats.ungrouped = ei_reduce_is_futile(t->engine, t->connection, t->m, rows);
     return t->run->stats.ungrouped ? spec->ungrouped_sql : spec->sql;
+}
+
+static const char *text_of(struct task *t) {
+    t->run->stats.sieved = t->sieves.count > 0;
+    return ei_sieves_text(&t->sieves, t->m->spec->split_table, choose_text(t));
 }
 
 /* DuckDB 1.5 loses a column when it optimises GROUP BY over an ANTI and a SEMI join. It says so
  * before there is any row, and only then it is asked to run the statement as it stands. */
 static int write_exchange(struct task *t, const struct ei_sink_options *o,
                           struct ei_sink_result *result, struct ei_error *e) {
-    const char *sql = choose_text(t);
+    const char *sql = text_of(t);
     int rc = ei_duck_write_exchange(t->connection, sql, o, result, e);
     if (rc == 0 || strstr(e->text, "Failed to bind column reference") == NULL ||
         ei_duck_run(t->connection, "PRAGMA disable_optimizer", e) != 0)
@@ -399,6 +413,7 @@ static void set_connection(struct run *r, duckdb_connection c) {
 
 static void close_inputs(struct task *t, uint64_t cpu_us) {
     const Eider__V1__StageSpec *spec = t->m->spec;
+    ei_sieves_release(&t->sieves);
     for (size_t i = 0; i < spec->n_exchanges; i++) {
         ei_duck_source_close(t->exchanges[i].source);
         free(t->exchanges[i].parts);
@@ -417,8 +432,8 @@ static uint64_t database_limit(uint64_t memory_bytes) {
 
 static int open_database(uint64_t memory_bytes, const char *spill_directory, bool two_threads,
                          struct ei_duck_engine **out, struct ei_error *e) {
-    static const ei_duck_register_fn registrations[] = {ei_duck_register_sources,
-                                                        ei_duck_register_packed};
+    static const ei_duck_register_fn registrations[] = {
+        ei_duck_register_sources, ei_duck_register_packed, ei_duck_register_sieve};
     struct ei_duck_engine_options o = {
         .memory_limit_bytes = database_limit(memory_bytes),
         .temp_directory = spill_directory,
@@ -466,7 +481,7 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     } else if (rc == 0) {
         bool from_files = t->table_count > 0 && t->tables[0].files != NULL;
         struct ahead *ahead = from_files ? ei_ahead_begin(t->engine, t->m) : NULL;
-        rc = t->m->spec->files != NULL ? ei_task_write_files(t->run, t->connection, e)
+        rc = t->m->spec->files != NULL ? ei_task_write_files(t->run, t->connection, text_of(t), e)
                                        : write_output(t, e);
         while (rc != 0 && bind_missed(t, e))
             rc = write_output(t, e);

@@ -166,8 +166,10 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
     for (size_t i = 0; f->spread == EI_PLAN_SPLIT && i < spec->n_exchanges; i++)
         spec->exchanges[i]->whole = ctx->stages[spec->exchanges[i]->stage]->spec->output ==
                                     EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH;
-    if (f->spread == EI_PLAN_SPLIT && !fixed)
+    if (f->spread == EI_PLAN_SPLIT && !fixed) {
+        ei_plan_find_sieves(ctx, tree, spec);
         ei_plan_merge_splits(ctx, spec);
+    }
     if (f->spread == EI_PLAN_SPLIT)
         spec->tasks = (uint32_t)spec->n_splits;
     else if (f->spread == EI_PLAN_HASH)

@@ -145,11 +145,30 @@ const char *ei_plan_input_add(struct ei_plan_ctx *ctx, const struct ei_plan_rela
     return name;
 }
 
-int ei_plan_print(struct ei_plan_ctx *ctx, struct json_object *node, char **sql) {
+static int print_by_duckdb(struct ei_plan_ctx *ctx, struct json_object *node, char **sql) {
     struct json_object *document = ei_tree_statement(node);
     int result = ctx->env->to_sql(ctx->env->ctx, document, sql, ctx->e);
     json_object_put(document);
     return result == 0 ? EI_PLAN_OK : EI_PLAN_ERROR;
+}
+
+static const char *misprint(struct ei_plan_ctx *ctx, struct json_object *node, const char *ours) {
+    char *theirs = NULL;
+    bool same = print_by_duckdb(ctx, node, &theirs) == EI_PLAN_OK && strcmp(theirs, ours) == 0;
+    const char *told =
+        same ? NULL
+             : ei_plan_own_string(ctx, ei_asprintf("printed %s, DuckDB %s", ours,
+                                                   theirs != NULL ? theirs : ctx->e->text));
+    free(theirs);
+    return told;
+}
+
+int ei_plan_print(struct ei_plan_ctx *ctx, struct json_object *node, char **sql) {
+    *sql = ei_plan_usual_text(ctx->env, node);
+    if (*sql == NULL)
+        return print_by_duckdb(ctx, node, sql);
+    EI_CHECK(misprint(ctx, node, *sql));
+    return EI_PLAN_OK;
 }
 
 struct used {

@@ -66,6 +66,12 @@ static void put_relation(struct ei_buf *text, const struct ei_plan_ctx *ctx, con
     }
 }
 
+static void put_sieves(struct ei_buf *text, const Eider__V1__ExchangeInput *x) {
+    for (size_t i = 0; i < x->n_sieves; i++)
+        ei_buf_printf(text, "  sieve: the scan may leave out rows whose %s is no %s.%s\n",
+                      x->sieves[i]->column, x->name, x->columns[x->sieves[i]->key]->name);
+}
+
 static void put_inputs(struct ei_buf *text, const struct ei_plan_ctx *ctx,
                        const Eider__V1__JobSpec *job, const Eider__V1__StageSpec *s) {
     for (size_t i = 0; i < s->n_tables; i++) {
@@ -94,6 +100,7 @@ static void put_inputs(struct ei_buf *text, const struct ei_plan_ctx *ctx,
         ei_buf_printf(text, "  reads %s%s%s, %s\n", name, strcmp(own, name) == 0 ? "" : " = ",
                       strcmp(own, name) == 0 ? "" : own, how);
         free(own);
+        put_sieves(text, s->exchanges[i]);
     }
 }
 

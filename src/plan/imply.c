@@ -3,6 +3,7 @@
 #include "plan/graph.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* Looking up what seldom has no partner only costs. */
 #define PARTNERS_MAX 10000
@@ -109,6 +110,22 @@ static size_t count_conditions(const struct ei_plan_graph *g, const struct ei_pl
     return count;
 }
 
+/* Then the join's own equality becomes a sieve, which costs less. */
+static bool is_sieved(const struct ei_plan_graph *g, const struct ei_plan_unit *large,
+                      const struct ei_plan_copy *copy, size_t class) {
+    struct ei_plan_column_at row, key;
+    const struct ei_plan_input *in =
+        ei_plan_input_find(g->ctx, ei_tree_str(copy->from, "table_name"));
+    if (in == NULL || in->relation != NULL || !ei_plan_graph_column(g, large->mask, class, &row) ||
+        !ei_plan_graph_column(g, copy->mask, class, &key))
+        return false;
+    const char *input = g->b->scope.leaves[row.leaf].input;
+    return input != NULL && large->base.split_input != NULL &&
+           strcmp(input, large->base.split_input) == 0 &&
+           ei_plan_is_sieve_type(ei_plan_graph_type(g, &row)) &&
+           ei_plan_is_sieve_type(ei_plan_graph_type(g, &key));
+}
+
 static void filter_by_key(struct ei_plan_graph *g, struct ei_plan_unit *u,
                           const struct ei_plan_copy *copy) {
     struct ei_plan_column_at at;
@@ -127,7 +144,7 @@ static void filter_by_key(struct ei_plan_graph *g, struct ei_plan_unit *u,
     struct ei_plan_unit small = {.from = copy->from, .mask = copy->mask, .rows = copy->rows};
     struct ei_plan_unit large = *u;
     large.mask &= ~copy->mask;
-    if (best != SIZE_MAX)
+    if (best != SIZE_MAX && !is_sieved(g, &large, copy, best))
         filter_by(g, &large, &small, best);
 }
 

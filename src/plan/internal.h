@@ -130,6 +130,16 @@ int ei_plan_check_numbers(struct ei_plan_ctx *ctx); /* all stages give a row the
 /* Of stages that do the same work all but one are taken out; those that read them read that one. */
 void ei_plan_merge_same(Eider__V1__JobSpec *job);
 
+/* ---- usual.c ---- */
+/* Fresh; NULL: the query has something that only DuckDB prints. */
+char *ei_plan_usual_text(const struct ei_plan_env *env, struct json_object *node);
+
+/* ---- sieves.c ---- */
+bool ei_plan_is_sieve_type(const char *type);
+/* Of a stage with a split table, whose inputs are in the spec. */
+void ei_plan_find_sieves(struct ei_plan_ctx *ctx, struct json_object *tree,
+                         Eider__V1__StageSpec *spec);
+
 /* ---- splits.c ---- */
 /* Fewer splits, if every task has much to read whole beside its own. */
 void ei_plan_merge_splits(const struct ei_plan_ctx *ctx, Eider__V1__StageSpec *spec);

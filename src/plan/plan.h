@@ -67,6 +67,7 @@ struct ei_plan_env {
      * (now(), current_date, current_setting()...) must be replaced by literals in the tree before
      * planning, so that all tasks see the same value; true for one that could not be replaced. */
     bool (*is_volatile)(void *ctx, const char *function_name);
+    bool (*is_keyword)(void *ctx, const char *word); /* of any kind, in any case */
     /* What SELECT <an expression of constants> gives, as struct ei_range has it; false: no number.
      */
     bool (*number)(void *ctx, const char *sql, double *out);

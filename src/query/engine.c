@@ -98,6 +98,8 @@ int ei_host_duck_open(struct ei_query_host *h, struct ei_error *e) {
     int rc = ei_duck_load(e);
     if (rc == 0)
         rc = ei_duck_engine_open(&o, &h->duck, e);
+    if (rc == 0)
+        rc = ei_phantoms_register(h->duck, e);
     free(temp);
     if (rc != 0)
         return -1;

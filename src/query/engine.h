@@ -29,6 +29,7 @@ void ei_functions_destroy(struct ei_functions *f);
 void ei_functions_prepare(struct ei_functions *f);
 bool ei_functions_aggregate(struct ei_functions *f, const char *function_name);
 bool ei_functions_volatile(struct ei_functions *f, const char *function_name);
+bool ei_functions_keyword(struct ei_functions *f, const char *word);
 
 /* Nothing runs here but small helpers: optimising them costs more than it gains. */
 #define EI_NO_OPTIMIZER "PRAGMA disable_optimizer"
@@ -38,6 +39,19 @@ struct ei_syntax *ei_syntax_create(const struct ei_query_host *h);
 void ei_syntax_destroy(struct ei_syntax *s);
 int ei_syntax_parse(struct ei_syntax *s, const char *sql, char **json, struct ei_error *e);
 int ei_syntax_print(struct ei_syntax *s, const char *json, char **sql, struct ei_error *e);
+/* One of its connections, on which nothing may be set or created; NULL if there is none. *line is
+ * NULL at first, and stands for it until it is taken back. */
+struct ei_syntax_line;
+duckdb_connection ei_syntax_lend(struct ei_syntax *s, struct ei_syntax_line **line);
+void ei_syntax_take_back(struct ei_syntax *s, struct ei_syntax_line *line); /* NULL-safe */
+
+/* ---- phantoms.c ---- */
+int ei_phantoms_register(struct ei_duck_engine *engine, struct ei_error *e);
+/* ei_describe over tables that are not created. False: that has to be done, also to learn of an
+ * error. c may be NULL. */
+bool ei_phantoms_describe(const struct ei_prepare_input *in, duckdb_connection c, const char *sql,
+                          const char *const *names, const struct ei_plan_schema *const *tables,
+                          size_t count, struct ei_plan_schema *out);
 
 /* The value of a SELECT of one constant; of dates and times their seconds since 1970. False: it has
  * no number. */

@@ -97,6 +97,7 @@ class OneProcess(Server):
     def __init__(self, tables, slots, broadcast_limit, split_bytes, seconds=30):
         memory = "/dev/shm" if os.path.isdir("/dev/shm") else None
         self.folder = tempfile.mkdtemp(prefix="eider-one-process-", dir=memory)
+        os.environ["EIDER_TEST_SIEVES"] = "1"  # however few rows there are
         super().__init__([tool("eider-one-process"), "--slots", str(slots), "--broadcast-limit", str(broadcast_limit),
                           "--split-bytes", str(split_bytes), self.folder], seconds)
         for name, source in tables.items():

@@ -31,9 +31,9 @@ from harness import Cluster
 FOLDER = os.path.dirname(os.path.abspath(__file__))
 WAYS = {  # what the gateway is told by its environment
     "shuffle": {"EIDER_TEST_BROADCAST_LIMIT_BYTES": "6000", "EIDER_TEST_SPLIT_BYTES": "1",
-                "EIDER_TEST_PARTITION_ROWS": "1"},
+                "EIDER_TEST_PARTITION_ROWS": "1", "EIDER_TEST_SIEVES": "1"},
     "broadcast": {"EIDER_TEST_BROADCAST_LIMIT_BYTES": str(1 << 30), "EIDER_TEST_SPLIT_BYTES": "1",
-                  "EIDER_TEST_PARTITION_ROWS": "1", "EIDER_TEST_HOT": "1"},
+                  "EIDER_TEST_PARTITION_ROWS": "1", "EIDER_TEST_HOT": "1", "EIDER_TEST_SIEVES": "1"},
     "default": {},
 }
 Query = collections.namedtuple("Query", "theme sql ordered")

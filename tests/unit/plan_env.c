@@ -6,6 +6,7 @@
 #include "duck/sketch.h"
 #include "duck/types.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +26,7 @@ struct plan_env {
     duckdb_connection user, stage;
     struct fake *fakes;
     size_t count;
-    struct ei_map aggregates, volatiles;
+    struct ei_map aggregates, volatiles, keywords;
     struct ei_plan_env env;
 };
 
@@ -170,6 +171,15 @@ static bool is_aggregate(void *ctx, const char *name) {
     return ei_map_get(&((struct plan_env *)ctx)->aggregates, name) != NULL;
 }
 
+static bool is_keyword(void *ctx, const char *word) {
+    char *lower = ei_strdup(word);
+    for (char *c = lower; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+    bool found = ei_map_get(&((struct plan_env *)ctx)->keywords, lower) != NULL;
+    free(lower);
+    return found;
+}
+
 static bool is_volatile(void *ctx, const char *name) {
     return ei_map_get(&((struct plan_env *)ctx)->volatiles, name) != NULL;
 }
@@ -212,11 +222,9 @@ static void set_ranges(struct plan_env *p, struct fake *f, const char *text) {
     f->relation.ranges = f->ranges;
 }
 
-static void load_names(struct plan_env *p, struct ei_map *map, const char *where) {
+static void load_names(struct plan_env *p, struct ei_map *map, const char *sql) {
     struct ei_error e = {0};
     duckdb_result r;
-    char *sql =
-        ei_asprintf("SELECT DISTINCT function_name FROM duckdb_functions() WHERE %s", where);
     if (run(p->user, sql, &r, &e) != 0)
         fatal(sql, &e);
     for (idx_t i = 0; i < duckdb_row_count(&r); i++) {
@@ -225,7 +233,6 @@ static void load_names(struct plan_env *p, struct ei_map *map, const char *where
         duckdb_free(name);
     }
     duckdb_destroy_result(&r);
-    free(sql);
 }
 
 static void init_slice(Eider__V1__FileSlice *s, const char *path, uint64_t begin, uint64_t end) {
@@ -294,8 +301,11 @@ struct plan_env *plan_env_create(const struct plan_env_table *tables, size_t cou
     p->count = count;
     for (size_t i = 0; i < count; i++)
         init_fake(p, &p->fakes[i], &tables[i]);
-    load_names(p, &p->aggregates, "function_type = 'aggregate'");
-    load_names(p, &p->volatiles, "stability = 'VOLATILE'");
+    load_names(p, &p->aggregates,
+               "SELECT function_name FROM duckdb_functions() WHERE function_type = 'aggregate'");
+    load_names(p, &p->volatiles,
+               "SELECT function_name FROM duckdb_functions() WHERE stability = 'VOLATILE'");
+    load_names(p, &p->keywords, "SELECT keyword_name FROM duckdb_keywords()");
     p->env = (struct ei_plan_env){.ctx = p,
                                   .resolve = resolve,
                                   .describe = describe,
@@ -303,6 +313,7 @@ struct plan_env *plan_env_create(const struct plan_env_table *tables, size_t cou
                                   .parse = parse,
                                   .is_aggregate = is_aggregate,
                                   .is_volatile = is_volatile,
+                                  .is_keyword = is_keyword,
                                   .number = number,
                                   .slots = slots,
                                   .broadcast_limit_bytes = broadcast_limit_bytes};
@@ -329,6 +340,7 @@ void plan_env_destroy(struct plan_env *p) {
     free(p->fakes);
     ei_map_release(&p->aggregates);
     ei_map_release(&p->volatiles);
+    ei_map_release(&p->keywords);
     duckdb_disconnect(&p->user);
     duckdb_disconnect(&p->stage);
     duckdb_close(&p->db);

@@ -201,9 +201,49 @@ static void test_few_tasks_with_much_memory_get_copies(void **state) {
     assert_true(sends_lineitem(64, 8000 * MB));
 }
 
+/* ei_plan_print compares each text of ours with DuckDB's here (EI_CHECK). */
+static void test_texts_are_printed_as_by_duckdb(void **state) {
+    static const struct {
+        const char *items, *rest, *printed;
+    } CASES[] = {
+        {"delay AS \"Year\", 1 AS \"1st\", 2 AS \"a\"\"b\", 3 AS größe, 4 AS Plain", "",
+         "delay AS \"Year\", 1 AS \"1st\", 2 AS \"a\"\"b\", 3 AS \"größe\", 4 AS Plain"},
+        {"0.05 AS a, -1.50 AS b, .5 AS c, -9223372036854775807 AS d", "", "0.05 AS a, -1.50 AS b"},
+        {"0.05 AS a, -0.001 AS b, 'it''s' AS c, NULL AS d", "", "-0.001 AS b, 'it''s' AS c"},
+        {"TRY_CAST(delay AS DECIMAL(7, 1)) AS a, delay::HUGEINT AS b", "", "AS DECIMAL(7,1))"},
+        {"-delay AS a, round(price, 1) AS b, [1][1] AS c", "", "-(delay) AS a"},
+        {"delay", "WHERE NOT (delay IN (1, 2) AND dest IS NULL OR origin NOT IN ('a'))",
+         "(delay IN (1, 2))"},
+        {"delay", "WHERE delay IS DISTINCT FROM distance AND year(FlightDate) > 1",
+         "\"year\"(FlightDate)"},
+        {"sum(delay) FILTER (time > 0) AS s, dest", "GROUP BY ALL",
+         "FILTER (WHERE (\"time\" > 0))"},
+        {"DISTINCT delay", "ORDER BY 1 DESC NULLS FIRST LIMIT 3 OFFSET 1",
+         "DESC NULLS FIRST LIMIT 3 OFFSET 1"},
+    };
+    struct plan_env *p = plan_env_create(TABLES, EI_ARRAY_LEN(TABLES), 4, 64 * MB);
+    (void)state;
+    assert_true(ei_checking);
+    for (size_t i = 0; i < EI_ARRAY_LEN(CASES); i++) {
+        char *sql = ei_asprintf("SELECT %s FROM flights %s", CASES[i].items, CASES[i].rest);
+        struct ei_error e = {0};
+        Eider__V1__JobSpec *job = plan_env_plan(p, sql, &e);
+        assert_non_null(job);
+        bool found = false;
+        for (size_t k = 0; k < job->n_stages; k++)
+            found = found || strstr(job->stages[k]->sql, CASES[i].printed) != NULL;
+        if (!found)
+            fail_msg("no %s in\n%s", CASES[i].printed, job->plan_text);
+        eider__v1__job_spec__free_unpacked(job, NULL);
+        free(sql);
+    }
+    plan_env_destroy(p);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_golden_plans), cmocka_unit_test(test_stages_agree),
+        cmocka_unit_test(test_texts_are_printed_as_by_duckdb),
         cmocka_unit_test(test_few_tasks_with_much_memory_get_copies)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,7 +34,8 @@ struct loaded {
 struct ei_binder {
     const struct ei_prepare_input *in;
     duckdb_connection user, stage, files; /* NULL until needed */
-    struct ei_buf settings;               /* SET statements, for the stages' connection */
+    struct ei_syntax_line *line; /* instead of `stage`, where nothing has to be set or created */
+    struct ei_buf settings;      /* SET statements, for the stages' connection */
     struct ei_buf owed; /* statements for `user`, put off: a plan that is known needs none */
     struct ei_map stage_tables;        /* name -> its CREATE statement, owned: made already */
     struct json_object *template_tree; /* of SELECT 1, to print single expressions */
@@ -78,6 +79,13 @@ static int need_stage(struct ei_binder *b, struct ei_error *e) {
                : -1;
 }
 
+/* NULL: the statement has settings of its own. */
+static duckdb_connection lent(struct ei_binder *b) {
+    if (strcmp(b->settings.data, EI_NO_OPTIMIZER) != 0)
+        return NULL;
+    return ei_syntax_lend(b->in->host->syntax, &b->line);
+}
+
 void ei_binder_destroy(struct ei_binder *b) {
     if (b == NULL)
         return;
@@ -94,6 +102,7 @@ void ei_binder_destroy(struct ei_binder *b) {
     for (size_t i = 0; i < b->stage_tables.count; i++)
         free(b->stage_tables.entries[i].value);
     ei_map_release(&b->stage_tables);
+    ei_syntax_take_back(b->in->host->syntax, b->line);
     if (b->user != NULL)
         duckdb_disconnect(&b->user);
     if (b->stage != NULL)
@@ -596,6 +605,9 @@ int ei_binder_describe(struct ei_binder *b, const char *sql, struct ei_plan_sche
 static int describe_stage(struct ei_binder *b, const char *sql, const char *const *table_names,
                           const struct ei_plan_schema *const *tables, size_t table_count,
                           struct ei_plan_schema *out, struct ei_error *e) {
+    if (!b->looks &&
+        ei_phantoms_describe(b->in, lent(b), sql, table_names, tables, table_count, out))
+        return 0;
     if (need_stage(b, e) != 0)
         return -1;
     bool typeless = ei_describe_typeless(sql);
@@ -642,10 +654,18 @@ static bool is_volatile(void *ctx, const char *function_name) {
     return ei_functions_volatile(b->in->host->functions, function_name);
 }
 
+static bool is_keyword(void *ctx, const char *word) {
+    const struct ei_binder *b = ctx;
+    return ei_functions_keyword(b->in->host->functions, word);
+}
+
 static bool number(void *ctx, const char *sql, double *out) {
     struct ei_binder *b = ctx;
     struct ei_error ignored;
-    return need_stage(b, &ignored) == 0 && ei_recall_number(b->in->host->memo, b->stage, sql, out);
+    duckdb_connection c = lent(b);
+    if (c == NULL && need_stage(b, &ignored) != 0)
+        return false;
+    return ei_recall_number(b->in->host->memo, c != NULL ? c : b->stage, sql, out);
 }
 
 void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env) {
@@ -656,6 +676,7 @@ void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env) {
                                 .parse = parse,
                                 .is_aggregate = is_aggregate,
                                 .is_volatile = is_volatile,
+                                .is_keyword = is_keyword,
                                 .number = number,
                                 .broadcast_limit_bytes = EI_BROADCAST_LIMIT_BYTES,
                                 .partition_rows = b->in->host->test.partition_rows,

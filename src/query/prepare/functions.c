@@ -1,6 +1,6 @@
-/* What the planner must know of DuckDB's functions: which aggregate, and which are volatile. DuckDB
- * takes 20 ms to list them, so they are listed when the first statement asks, or with the first
- * heartbeat; lanes that ask meanwhile wait. */
+/* What the planner must know of DuckDB's functions: which aggregate, and which are volatile; and
+ * its keywords. DuckDB takes 20 ms to list them, so they are listed when the first statement asks,
+ * or with the first heartbeat; lanes that ask meanwhile wait. */
 #include "query/engine.h"
 
 #include "base/mem.h"
@@ -17,7 +17,7 @@ struct ei_functions {
     uv_work_t work;
     pthread_mutex_t lock;
     bool known;
-    struct ei_map aggregates, volatiles; /* lower case; the value is unused */
+    struct ei_map aggregates, volatiles, keywords; /* lower case; the value is unused */
 };
 
 static void put_lower(struct ei_buf *out, const char *text, size_t len) {
@@ -62,6 +62,9 @@ static int learn(struct ei_functions *f, struct ei_error *e) {
     if (rc == 0)
         rc = keep_kind(c, "stability = 'VOLATILE' OR contains(macro_definition, 'current_')",
                        &f->volatiles, e);
+    if (rc == 0)
+        rc = ei_host_each(c, "SELECT keyword_name FROM duckdb_keywords()", keep_name, &f->keywords,
+                          e);
     duckdb_disconnect(&c);
     return rc;
 }
@@ -96,6 +99,11 @@ bool ei_functions_volatile(struct ei_functions *f, const char *function_name) {
     return is_one_of(&f->volatiles, function_name);
 }
 
+bool ei_functions_keyword(struct ei_functions *f, const char *word) {
+    know(f);
+    return is_one_of(&f->keywords, word);
+}
+
 static void on_work(uv_work_t *work) {
     know(work->data);
 }
@@ -123,6 +131,7 @@ void ei_functions_destroy(struct ei_functions *f) {
         return;
     ei_map_release(&f->aggregates);
     ei_map_release(&f->volatiles);
+    ei_map_release(&f->keywords);
     (void)pthread_mutex_destroy(&f->lock);
     free(f);
 }

@@ -92,6 +92,10 @@ static void put_decisions(struct ei_local_rows *out, const Eider__V1__StageProgr
                       s->ungrouped_tasks, s->tasks);
         put_row(out, &line);
     }
+    if (s->sieved_tasks > 0) {
+        ei_buf_printf(&line, "  chosen: %u of %u tasks used a sieve", s->sieved_tasks, s->tasks);
+        put_row(out, &line);
+    }
     for (size_t i = 0; i < s->n_decisions; i++) {
         ei_buf_printf(&line, "  chosen: %s", s->decisions[i]);
         put_row(out, &line);
