@@ -28,7 +28,7 @@ from scheduler import scheduler  # noqa: E402
 from scrape import scrape  # noqa: E402
 from tasks import tasks  # noqa: E402
 from exchange import exchange  # noqa: E402
-from speed import growth, peers, pyspark, tpch_and_scans  # noqa: E402
+from speed import growth, peers, planning, pyspark, tpch_and_scans  # noqa: E402
 from store import store, store_repair  # noqa: E402
 from strain import cables, crowd, worker_killed  # noqa: E402
 from systems import timed  # noqa: E402
@@ -217,7 +217,7 @@ def flights(report, options):
 
 
 PARTS = [cold_start, warm_and_idle, ip_count, flights, tasks, scheduler, programs, keys, mapreduce, exchange,
-         tpch_and_scans, growth, worker_killed, cables, crowd, peers, pyspark, store, store_repair,
+         tpch_and_scans, planning, growth, worker_killed, cables, crowd, peers, pyspark, store, store_repair,
          leader_killed, leader_killed_in_query, leading_machine_lost, history, scrape]
 
 
@@ -227,6 +227,7 @@ def main():
     parser.add_argument("--runs", type=int, default=9)
     parser.add_argument("--log-mb", type=int, default=1000)
     parser.add_argument("--sort-gb", type=float, default=4, help="to be sorted by MapReduce")
+    parser.add_argument("--no-duckdb", action="store_true", help="growth: in half the time, and answers are not compared")
     parser.add_argument("--scale", type=float, default=10, help="of TPC-H")
     parser.add_argument("--tpch-data", default="", help="a directory that keeps the data of TPC-H")
     parser.add_argument("--quick", action="store_true", help="3 runs, 100 MB of log, 0.5 GB to sort, TPC-H at scale 1")

@@ -74,21 +74,47 @@ def tpch_and_scans(report: Any, options: Any) -> None:
 
 
 def growth(report: Any, options: Any) -> None:
-    """Without hot columns, for which only small data has room. The large queries are asked once."""
+    """Without hot columns, for which only small data has room. Each large query is asked once, between small ones."""
     if options.scale <= 1:
         return
-    totals = []
-    for scale, runs, cold in ((1, 3, False), (1, 3, True), (options.scale, 0, True)):
-        directory = os.path.dirname(suites.tpch_at(options.data, scale).tables["lineitem"])
-        with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="0"), Cluster(workers=2, cores=1) as cluster:
-            tpch.define(cluster, directory)
-            found = tpch.measure(cluster, directory, range(1, 23), runs, cold=cold)[0]
-        totals.append([sum(x) / scale for x in zip(*found.values())])
+    small, large = (os.path.dirname(suites.tpch_at(options.data, s).tables["lineitem"]) for s in (1, options.scale))
+    with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="0"), Cluster(workers=2, cores=1) as one, \
+            Cluster(workers=2, cores=1) as other:
+        tpch.define(one, small)
+        tpch.define(other, large)
+        before_and_behind = [(one, small, 3, False), (one, small, 3, True)]
+        found = [[tpch.measure(cluster, directory, [n], runs, not options.no_duckdb, cold)[0][n]
+                  for cluster, directory, runs, cold in before_and_behind + [(other, large, 0, True)] + before_and_behind]
+                 for n in range(1, 23)]
     names = ("time", "processor time", "DuckDB's time", "DuckDB's processor time")
-    for what, warm, small, large in zip(names, *totals):
-        for source, base in (("the disk", small), ("memory", warm)):
-            report.add(f"TPC-H: {what} for a row at SF{options.scale:g}, to SF1 from {source}", large / base, "x",
-                       None if "DuckDB" in what else 1.1)
+    for at, what in enumerate(names[:2 if options.no_duckdb else 4]):
+        warm, cold, whole, warm_again, cold_again = (sum(query[step][at] for query in found) for step in range(5))
+        for source, base in (("the disk", cold + cold_again), ("memory", warm + warm_again)):
+            report.add(f"TPC-H: {what} for a row at SF{options.scale:g}, to SF1 from {source}",
+                       whole / options.scale / (base / 2), "x", None if "DuckDB" in what else 1.1)
+
+
+def planning(report: Any, options: Any) -> None:
+    """By the gateway's own clock, in a cluster that has seen the files but not the statements."""
+    def planned_ms(sql: str) -> float:
+        return float(str((ours("EXPLAIN ANALYZE " + sql)[1] or [])[0][0]).split()[2])
+
+    def sums(count: int, first: int) -> str:
+        return f"SELECT {', '.join(f'sum(width + {first + i})' for i in range(count))} FROM hits"
+
+    for suite in (suites.tpch_at(options.data, 1), suites.scans(options.data)):
+        with systems.duckdb(suite) as one, systems.eider(suite) as ours:
+            for name in suite.tables:
+                planned_ms(f"FROM {name} LIMIT 1")
+            times = [(planned_ms(sql), planned_ms(sql), 1000 * one(f"DESCRIBE {sql}")[0]) for sql in suite.queries]
+            new, known, theirs = map(statistics.median, zip(*times))
+            report.add(f"{suite.name}: planning a new statement, median", new, "ms", 2)
+            report.add("  the same again", known, "ms", 2)
+            report.add("  a new one, to DuckDB's DESCRIBE of it", new / theirs, "x")
+            if "hits" in suite.tables:
+                few, many = (statistics.median(planned_ms(sums(n, n * k)) for k in range(1, 4)) for n in (90, 900))
+                report.add("planning 90 sums", few, "ms")
+                report.add("  900 sums, for each one to that", many / few / 10, "x")
 
 
 def peers(report: Any, options: Any) -> None:
