@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "duck/errors.h"
 #include "duck/sketch.h"
 #include "duck/types.h"
 
@@ -297,6 +298,11 @@ struct plan_env *plan_env_create(const struct plan_env_table *tables, size_t cou
         ei_duck_register_sketch(p->user, &e) != 0)
         fatal("open", &e);
     duckdb_destroy_config(&config);
+    if (ei_duck_run(
+            p->user,
+            "CREATE MACRO eider_part() AS 0::BIGINT; CREATE MACRO eider_task() AS 0::BIGINT",
+            &e) != 0)
+        fatal("macros", &e);
     p->fakes = ei_calloc(count, sizeof *p->fakes);
     p->count = count;
     for (size_t i = 0; i < count; i++)

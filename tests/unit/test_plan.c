@@ -201,6 +201,28 @@ static void test_few_tasks_with_much_memory_get_copies(void **state) {
     assert_true(sends_lineitem(64, 8000 * MB));
 }
 
+/* Of the stage in which two tables meet in 24 partitions, and each task reads all flights. */
+static uint32_t joining_tasks(const char *items) {
+    struct ei_error e = {0};
+    struct plan_env *p = plan_env_create(TABLES, EI_ARRAY_LEN(TABLES), 2, 64 * MB);
+    char *sql = ei_asprintf("FROM (SELECT seat + minutes AS k, %s FROM bookings b JOIN legs l ON "
+                            "b.flight_id = l.flight_id) WHERE k IN (SELECT delay FROM flights)",
+                            items);
+    Eider__V1__JobSpec *job = plan_env_plan(p, sql, &e);
+    assert_non_null(job);
+    uint32_t tasks = job->stages[job->n_stages - 1]->tasks;
+    eider__v1__job_spec__free_unpacked(job, NULL);
+    free(sql);
+    plan_env_destroy(p);
+    return tasks;
+}
+
+static void test_numbered_rows_keep_a_task_for_each_partition(void **state) {
+    (void)state;
+    assert_int_equal(joining_tasks("seat"), 2);
+    assert_int_equal(joining_tasks("eider_part() AS part, row_number() OVER () AS n"), 24);
+}
+
 /* ei_plan_print compares each text of ours with DuckDB's here (EI_CHECK). */
 static void test_texts_are_printed_as_by_duckdb(void **state) {
     static const struct {
@@ -243,6 +265,7 @@ static void test_texts_are_printed_as_by_duckdb(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_golden_plans), cmocka_unit_test(test_stages_agree),
+        cmocka_unit_test(test_numbered_rows_keep_a_task_for_each_partition),
         cmocka_unit_test(test_texts_are_printed_as_by_duckdb),
         cmocka_unit_test(test_few_tasks_with_much_memory_get_copies)};
     return cmocka_run_group_tests(tests, NULL, NULL);
