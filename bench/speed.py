@@ -118,16 +118,16 @@ def planning(report: Any, options: Any) -> None:
 
 
 def peers(report: Any, options: Any) -> None:
-    for suite in all_suites(options):
+    for suite in [suites.tpch_at(options.data, options.scale)] if options.large_only else all_suites(options):
         with contextlib.ExitStack() as stack:
             asks = {"DuckDB": stack.enter_context(systems.duckdb(suite)),
                     "Eider": stack.enter_context(systems.eider(suite))}
             for kind in ("spark", "sail", "polars"):
                 if python := systems.python_of(kind):
                     asks[kind] = stack.enter_context(systems.peer(suite, python, kind))
-            times = contest(suite.queries, asks, 3)
+            times = contest(suite.queries, asks, min(options.runs, 3))
         for kind in list(asks)[2:]:
-            for name, at in (("first", 0), ("third", 2)):
+            for name, at in (("first", 0), ("third", 2))[:1 + (options.runs >= 3)]:
                 both = [(a, b) for a, b in zip(times["Eider"][at], times[kind][at]) if not math.isnan(b)]
                 report.add(f"{suite.name}, {name} round: {kind} to Eider (wins {sum(b < a for a, b in both)} of "
                            f"{len(both)})", sum(b for _, b in both) / (sum(a for a, _ in both) or math.nan), "x")
