@@ -2,11 +2,11 @@
 #include "duck/facts.h"
 
 #include "base/mem.h"
+#include "model/splits.h"
 
 #include <stdlib.h>
 
-#define SPLITS_PER_SLOT 3 /* so that slots which finish early find more work, */
-#define WORTH_MORE 8      /* if each is still so many times the least: a task has its price */
+#define WORTH_MORE 8 /* times the least size, for more splits than slots: a task has its price */
 #define OPEN_COST_BYTES (64u << 10) /* what opening one more file is worth in bytes */
 
 void ei_facts_add_piece(struct ei_facts *f, size_t file, uint64_t begin, uint64_t end,
@@ -19,7 +19,7 @@ uint64_t ei_facts_target(const struct ei_facts *f, uint64_t min_bytes, uint64_t 
     uint64_t slots = EI_MAX(f->want_splits, 1u);
     uint64_t even = f->out->bytes / min_bytes / WORTH_MORE;
     uint64_t splits =
-        EI_MAX(EI_MIN(f->out->bytes / min_bytes, slots), EI_MIN(even, slots * SPLITS_PER_SLOT));
+        EI_MAX(EI_MIN(f->out->bytes / min_bytes, slots), EI_MIN(even, slots * EI_SPLITS_A_SLOT));
     if (splits > slots)
         splits -= splits % slots; /* else the last round leaves slots idle */
     if (f->out->bytes > max_bytes * EI_MAX(splits, 1u))

@@ -63,20 +63,23 @@ struct ei_duck_source {
 
 /* ---- opening the files ---- */
 
-static int map_file(struct part *p, struct ei_error *e) {
-    int fd = open(p->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+int ei_duck_map_exchange(const char *path, struct ei_mapped *map, struct ei_exchange_file *file,
+                         struct ei_error *e) {
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
-        return ei_fail_errno(e, EI_INPUT_LOST, errno, "cannot open the exchange file %s", p->path);
+        return ei_fail_errno(e, EI_INPUT_LOST, errno, "cannot open the exchange file %s", path);
     struct stat st;
     int status = 0;
     if (fstat(fd, &st) != 0) {
-        status = ei_fail_errno(e, EI_INPUT_LOST, errno, "cannot look at %s", p->path);
+        status = ei_fail_errno(e, EI_INPUT_LOST, errno, "cannot look at %s", path);
     } else if (!S_ISREG(st.st_mode) || st.st_size < EI_EXCHANGE_HEADER_BYTES) {
-        status = ei_fail(e, EI_CORRUPT, "%s is no exchange file", p->path);
+        status = ei_fail(e, EI_CORRUPT, "%s is no exchange file", path);
     } else {
-        status = ei_mapped_open(fd, 0, (size_t)st.st_size, p->path, &p->map, e);
+        status = ei_mapped_open(fd, 0, (size_t)st.st_size, path, map, e);
     }
     (void)close(fd);
+    if (status == 0 && ei_exchange_file_open(map->data, map->len, file, e) != 0)
+        return ei_wrap(e, "%s", path);
     return status;
 }
 
@@ -98,10 +101,8 @@ static int check_part(const struct ei_duck_source *s, const struct part *p,
 static int open_part(const struct ei_duck_source *s, struct part *p,
                      const struct ei_exchange_part *in, struct ei_error *e) {
     p->path = ei_strdup(in->path);
-    if (map_file(p, e) != 0)
+    if (ei_duck_map_exchange(p->path, &p->map, &p->file, e) != 0)
         return -1;
-    if (ei_exchange_file_open(p->map.data, p->map.len, &p->file, e) != 0)
-        return ei_wrap(e, "%s", p->path);
     p->checked = ei_calloc(p->file.index.block_count, sizeof *p->checked);
     return check_part(s, p, &in->id, e);
 }

@@ -5,6 +5,7 @@
 
 #include "duck/api.h"
 #include "exchange/file.h"
+#include "os/mapped.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,6 +35,10 @@ struct ei_bind_options {
     const uint32_t *key_columns;
     size_t key_count;
 };
+
+/* The caller releases both, which begin as zeros, also after a failure. `path` outlives them. */
+int ei_duck_map_exchange(const char *path, struct ei_mapped *map, struct ei_exchange_file *file,
+                         struct ei_error *e);
 
 struct ei_duck_source;
 #define EI_NO_PART ((size_t)-1)

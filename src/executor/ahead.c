@@ -2,7 +2,6 @@
  * then reads the neighbouring columns, too. So once a task is seen to read from the disk, a thread
  * beside it asks for the chunks that it will need, a little ahead of it. No answer depends on it.
  */
-#include "base/bytes.h"
 #include "base/mem.h"
 #include "executor/internal.h"
 #include "model/shelf.h"
@@ -20,7 +19,6 @@
 #define LEAD_BYTES (48u << 20)
 #define PIECE_BYTES (128u << 10) /* the kernel may cut a longer request */
 #define FOOTER_BYTES_MAX (64u << 20)
-#define TAIL_BYTES 8 /* the footer's length, and PAR1 */
 #define TICK_NS 15000000
 
 struct counts {
@@ -113,11 +111,13 @@ static bool is_needed(const Eider__V1__TableInput *in, const bool *named,
 
 /* NULL: there is none that we understand. The chunks point into it. */
 static char *read_footer(int fd, uint64_t file_bytes, struct ei_parquet_chunks *chunks) {
-    uint8_t tail[TAIL_BYTES];
-    off_t end = (off_t)file_bytes - TAIL_BYTES;
-    if (pread(fd, tail, sizeof tail, end) != sizeof tail || ei_load32(tail) > FOOTER_BYTES_MAX)
+    uint8_t tail[EI_PARQUET_TAIL_BYTES];
+    off_t end = (off_t)file_bytes - EI_PARQUET_TAIL_BYTES;
+    size_t len = pread(fd, tail, sizeof tail, end) == sizeof tail
+                     ? ei_parquet_footer_bytes(tail, (uint64_t)end)
+                     : 0;
+    if (len == 0 || len > FOOTER_BYTES_MAX)
         return NULL;
-    size_t len = ei_load32(tail);
     char *footer = ei_malloc(len + 1);
     if (pread(fd, footer, len, end - (off_t)len) == (ssize_t)len &&
         ei_parquet_chunks(footer, len, chunks))

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "duck/memo.h"
 #include "exchange/file.h"
+#include "duck/source.h"
 #include "executor/internal.h"
 #include "os/mapped.h"
 #include "pki/pki.h"
@@ -96,11 +97,8 @@ static bool put_source(const Eider__V1__RunTask *m, const Eider__V1__ExchangeInp
                        const char *path, size_t most_bytes, struct ei_buf *out) {
     struct ei_mapped map = {0};
     struct ei_exchange_file f = {0};
-    struct stat st;
-    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    bool known = fd >= 0 && fstat(fd, &st) == 0 &&
-                 ei_mapped_open(fd, 0, (size_t)st.st_size, path, &map, NULL) == 0 &&
-                 ei_exchange_file_open(map.data, map.len, &f, NULL) == 0;
+    struct ei_error ignored;
+    bool known = ei_duck_map_exchange(path, &map, &f, &ignored) == 0;
     bool all = ei_task_reads_all(m, in, f.index.partition_count);
     ei_buf_printf(out, " %s ", in->name);
     known = known &&
@@ -109,8 +107,6 @@ static bool put_source(const Eider__V1__RunTask *m, const Eider__V1__ExchangeInp
             ei_mapped_check(&map, NULL) == 0;
     ei_exchange_file_release(&f);
     ei_mapped_release(&map);
-    if (fd >= 0)
-        (void)close(fd);
     return known;
 }
 

@@ -1,6 +1,5 @@
 /* The bytes of files on the shelf. Of Parquet all is fetched but the chunks that nobody wants, and
  * none of those in part: who reads one all the same finds no page there, and fails. */
-#include "base/bytes.h"
 #include "base/mem.h"
 #include "files/disk.h"
 #include "files/shelf_entry.h"
@@ -16,7 +15,6 @@
 
 #define THREADS 8
 #define SMALL_BYTES (256u << 10) /* another request costs more than so many bytes */
-#define TAIL_BYTES 8             /* the footer's length, and PAR1 */
 
 struct filling { /* of one file, by one thread */
     struct ei_shelf *s;
@@ -170,15 +168,16 @@ static int fetch_chunks(struct filling *x, const struct ei_parquet_chunks *chunk
 
 /* What is not understood comes whole: DuckDB says what is wrong with it. */
 static int fetch_parquet(struct filling *x) {
-    uint64_t end = x->entry->bytes - TAIL_BYTES;
-    uint8_t tail[TAIL_BYTES];
+    uint64_t end = x->entry->bytes - EI_PARQUET_TAIL_BYTES;
+    uint8_t tail[EI_PARQUET_TAIL_BYTES];
     struct ei_parquet_chunks chunks = {0};
     if (fetch(x, end, x->entry->bytes) != 0)
         return -1;
-    if (pread(x->fd, tail, sizeof tail, (off_t)end) != sizeof tail ||
-        memcmp(tail + 4, "PAR1", 4) != 0 || ei_load32(tail) > end)
+    size_t len = pread(x->fd, tail, sizeof tail, (off_t)end) == sizeof tail
+                     ? ei_parquet_footer_bytes(tail, end)
+                     : 0;
+    if (len == 0)
         return x->want->kind == EI_SHELF_FOOTER ? 0 : fetch(x, 0, end);
-    size_t len = ei_load32(tail);
     int rc = fetch(x, end - len, end);
     if (rc != 0 || x->want->kind == EI_SHELF_FOOTER)
         return rc;

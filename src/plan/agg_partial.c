@@ -3,10 +3,10 @@
  * the call itself runs in the last step. The others merge partial results of smaller groups. */
 #include "plan/internal.h"
 
+#include "model/splits.h"
+
 #include <stdlib.h>
 #include <string.h>
-
-#define TASKS_A_SLOT 3
 
 struct filling {
     struct ei_plan_ctx *ctx;
@@ -158,7 +158,8 @@ static void keep_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct
 static uint64_t partial_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
                              struct json_object *list, size_t keys) {
     uint64_t guess = b->base.rows / 8 + 1;
-    double most = ei_plan_groups_of(ctx, &b->scope, list, keys) * TASKS_A_SLOT * ctx->env->slots;
+    double most =
+        ei_plan_groups_of(ctx, &b->scope, list, keys) * EI_SPLITS_A_SLOT * ctx->env->slots;
     return most > 0 && most < (double)guess ? (uint64_t)most : guess;
 }
 

@@ -5,7 +5,6 @@
 #include "plan/internal.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 static bool skips_nulls(struct json_object *aggregate) {
     static const char *const NAMES[] = {"count_star", "count", "sum", "avg", "min", "max"};
@@ -22,7 +21,7 @@ static bool skips_nulls(struct json_object *aggregate) {
 /* Of Parquet only the groups' columns are read twice, and a filter's would be. */
 static bool is_cheap_twice(const struct ei_plan_stage *stage) {
     const Eider__V1__StageSpec *spec = stage->spec;
-    return spec->n_tables == 1 && spec->n_whole_tables + spec->n_exchanges == 0 &&
+    return ei_plan_reads_one_table(spec) &&
            spec->tables[0]->kind == EIDER__V1__SOURCE_KIND__SOURCE_PARQUET &&
            ei_tree_is(ei_tree_get(stage->frag.tree, "from_table"), "type", "BASE_TABLE") &&
            ei_plan_is_always(ei_tree_get(stage->frag.tree, "where_clause"));
@@ -34,7 +33,7 @@ static int print_without(struct ei_plan_ctx *ctx, const struct ei_plan_stage *st
     struct json_object *node = ei_plan_own(ctx, ei_tree_copy(stage->frag.tree)), *null = NULL;
     for (size_t i = first; i < end; i++) {
         const char *type = stage->schema.columns[i].type;
-        if (!ei_plan_hashable(type) && strcmp(type, "DOUBLE") != 0)
+        if (!ei_plan_is_simple_type(type))
             return EI_PLAN_WHOLE;
         const char *text = ei_plan_own_string(ctx, ei_asprintf("CAST(NULL AS %s)", type));
         int status = ei_plan_instantiate(ctx, text, &(struct ei_plan_template){0}, &null);

@@ -42,20 +42,27 @@ bool ei_plan_has_few_groups(const struct ei_plan_ctx *ctx, const struct ei_plan_
     return possible > 0 && possible * FEW_GROUPS_PART < (double)b->base.rows;
 }
 
+bool ei_plan_reads_one_table(const Eider__V1__StageSpec *spec) {
+    return spec->n_tables == 1 && spec->n_whole_tables + spec->n_exchanges == 0;
+}
+
+bool ei_plan_is_simple_type(const char *type) {
+    return ei_plan_hashable(type) || strcmp(type, "DOUBLE") == 0;
+}
+
 void ei_plan_offer_ungrouped(struct ei_plan_ctx *ctx, const struct ei_plan_block *b, size_t keys) {
     struct ei_plan_stage *stage = ctx->stages[ctx->stage_count - 1];
     Eider__V1__StageSpec *spec = stage->spec;
     /* With other inputs, a look at the first rows would build the joins twice. */
     if (keys == 0 || spec->output != EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH ||
-        spec->n_tables != 1 || spec->n_whole_tables + spec->n_exchanges > 0 ||
+        !ei_plan_reads_one_table(spec) ||
         ei_plan_has_few_groups(ctx, b, ei_tree_get(stage->frag.tree, "select_list"), keys))
         return;
     struct json_object *node = ei_plan_own(ctx, ei_tree_copy(stage->frag.tree));
     struct json_object *list = ei_tree_get(node, "select_list");
     for (size_t i = keys; i < ei_tree_len(list); i++) {
         const char *type = stage->schema.columns[i].type;
-        if ((!ei_plan_hashable(type) && strcmp(type, "DOUBLE") != 0) ||
-            !ungroup_item(ctx, ei_tree_at(list, i), type))
+        if (!ei_plan_is_simple_type(type) || !ungroup_item(ctx, ei_tree_at(list, i), type))
             return;
     }
     ei_plan_group_by_first(node, 0);

@@ -1,8 +1,10 @@
 #include "text/parquet_chunks.h"
 
+#include "base/bytes.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define DEPTH_MAX 32
 #define OFFSET_MAX (UINT64_C(1) << 60)
@@ -144,4 +146,9 @@ bool ei_parquet_chunks(const void *footer, size_t len, struct ei_parquet_chunks 
         *out = (struct ei_parquet_chunks){0};
     }
     return !c.bad;
+}
+
+size_t ei_parquet_footer_bytes(const uint8_t *tail, uint64_t bytes_before) {
+    return memcmp(tail + 4, "PAR1", 4) == 0 && ei_load32(tail) <= bytes_before ? ei_load32(tail)
+                                                                               : 0;
 }

@@ -15,6 +15,11 @@ struct ei_parquet_chunks {
     struct ei_parquet_chunk *items; /* owned; in the order of the file, and none overlaps another */
     size_t count, capacity;
 };
+/* A file ends with so many bytes, which tell the length of the footer before them; 0: it has none.
+ */
+#define EI_PARQUET_TAIL_BYTES 8
+size_t ei_parquet_footer_bytes(const uint8_t *tail, uint64_t bytes_before);
+
 /* False, and there are none: it is not understood. */
 bool ei_parquet_chunks(const void *footer, size_t len, struct ei_parquet_chunks *out);
 
