@@ -82,9 +82,9 @@ def growth(report: Any, options: Any) -> None:
             Cluster(workers=2, cores=1) as other:
         tpch.define(one, small)
         tpch.define(other, large)
-        before_and_behind = [(one, small, 3, False), (one, small, 3, True)]
+        around = [(one, small, 3, False), (one, small, 3, True)]
         found = [[tpch.measure(cluster, directory, [n], runs, not options.no_duckdb, cold)[0][n]
-                  for cluster, directory, runs, cold in before_and_behind + [(other, large, 0, True)] + before_and_behind]
+                  for cluster, directory, runs, cold in around + [(other, large, 0, True)] + around]
                  for n in range(1, 23)]
     names = ("time", "processor time", "DuckDB's time", "DuckDB's processor time")
     for at, what in enumerate(names[:2 if options.no_duckdb else 4]):
@@ -107,7 +107,7 @@ def planning(report: Any, options: Any) -> None:
             for name in suite.tables:
                 planned_ms(f"FROM {name} LIMIT 1")
             times = [(planned_ms(sql), planned_ms(sql), 1000 * one(f"DESCRIBE {sql}")[0]) for sql in suite.queries]
-            new, known, theirs = map(statistics.median, zip(*times))
+            new, known, theirs = (statistics.median(t[at] for t in times) for at in range(3))
             report.add(f"{suite.name}: planning a new statement, median", new, "ms", 2)
             report.add("  the same again", known, "ms", 2)
             report.add("  a new one, to DuckDB's DESCRIBE of it", new / theirs, "x")

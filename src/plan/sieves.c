@@ -93,7 +93,9 @@ static struct origin origin_of(const struct search *s, struct sides in, struct j
         item = item_named(in.left, ei_tree_ref_part(ref, 0));
     if (parts == 2 && item == NULL && in.right != NULL)
         item = item_named(in.right, ei_tree_ref_part(ref, 0));
-    return item == NULL ? (struct origin){0} : origin_in(s, item, ei_tree_ref_part(ref, parts - 1));
+    if (item == NULL)
+        return (struct origin){0};
+    return origin_in(s, item, ei_tree_ref_part(ref, parts - 1));
 }
 
 bool ei_plan_is_sieve_type(const char *type) {
