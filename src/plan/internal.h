@@ -515,9 +515,9 @@ struct json_object *ei_plan_fold(struct ei_plan_ctx *ctx, struct json_object *tr
 bool ei_plan_is_always(struct json_object *condition); /* of a join: none, true, 1 = 1 */
 
 /* ---- ungrouped.c, beside.c ---- */
-/* Is it known that the first expressions of the list have few values, beside the block's rows? */
 bool ei_plan_reads_one_table(const Eider__V1__StageSpec *spec); /* and nothing else */
 bool ei_plan_is_simple_type(const char *type); /* a CAST to it keeps values as they are */
+/* Is it known that the first expressions of the list have few values, beside the block's rows? */
 bool ei_plan_has_few_groups(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
                             struct json_object *list, size_t keys);
 /* Of the last stage, which groups the block's rows by its first `keys` columns. */

@@ -131,7 +131,7 @@ static void add(struct json_object *to, const char *key, bool constant, struct j
                                         (known != NULL ? JSON_C_OBJECT_ADD_CONSTANT_KEY : 0));
 }
 
-/* A call's empty ORDER BY, or a simple type: a third of all objects, and of no interest. */
+/* A call's empty ORDER BY, or a simple type: each call and constant has one, of no interest. */
 static bool is_inert(const char *key, struct json_object *value) {
     if (*key == 'o')
         return strcmp(key, "order_bys") == 0 && ei_tree_len(ei_tree_get(value, "orders")) == 0;
