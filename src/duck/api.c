@@ -3,6 +3,7 @@
 #include "base/mem.h"
 
 #include <dlfcn.h>
+#include <gnu/lib-names.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,16 +44,15 @@ static const struct function FUNCTIONS[] = {
 
 /* Lazy: finding all of its functions at once takes 6 ms of each process's start. Deep: what it
  * needs is nearly always its own, and looking for that in this program's libraries first takes as
- * long again. They have no name in common, so it finds the same. Sanitizers must come first. */
-#ifndef __has_feature
-#define __has_feature(name) 0
-#endif
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) ||                               \
-    __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define BINDING (RTLD_LAZY | RTLD_LOCAL)
-#else
-#define BINDING (RTLD_LAZY | RTLD_LOCAL | RTLD_DEEPBIND)
-#endif
+ * long again. Not where a sanitizer or a preloaded library has replaced malloc: DuckDB would get
+ * the C library's, and each would free the other's memory. */
+static int binding(void) {
+    void *libc = dlopen(LIBC_SO, RTLD_LAZY | RTLD_NOLOAD);
+    bool usual = libc != NULL && dlsym(libc, "malloc") == dlsym(RTLD_DEFAULT, "malloc");
+    if (libc != NULL)
+        (void)dlclose(libc);
+    return RTLD_LAZY | RTLD_LOCAL | (usual ? RTLD_DEEPBIND : 0);
+}
 
 /* The path of a file beside this program. false: there is no such file. */
 static bool find_beside_program(const char *relative, char path[static PATH_MAX]) {
@@ -74,7 +74,7 @@ static void *open_library(struct ei_error *e) {
     bool is_named = named != NULL && named[0] != '\0';
     bool beside = !is_named && (find_beside_program("libduckdb.so", path) ||
                                 find_beside_program("../lib/eider/libduckdb.so", path));
-    void *library = dlopen(is_named ? named : beside ? path : "libduckdb.so", BINDING);
+    void *library = dlopen(is_named ? named : beside ? path : "libduckdb.so", binding());
     if (library == NULL && is_named)
         (void)ei_fail(e, EI_NOT_FOUND,
                       "cannot load the DuckDB library that EIDER_LIBDUCKDB names: %s", dlerror());
