@@ -30,6 +30,12 @@ def test_duckdb_is_looked_for_beside_the_program_only():
         assert answer(program, home)[:2] == (0, "a\n42\n")
 
 
+def test_with_another_malloc():
+    """Machines that run JVMs or Ruby often preload one for every program."""
+    with tempfile.TemporaryDirectory() as home:
+        assert answer(EIDER, home, LD_PRELOAD="libjemalloc.so.2") == (0, "a\n42\n", "")
+
+
 def test_a_broken_library_is_named():
     with tempfile.TemporaryDirectory() as home:
         program = shutil.copy(EIDER, f"{home}/eider")
