@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MANY_COLUMNS = 200 }; /* from there on the square of their number shows */
+enum { MANY_COLUMNS = 1000 }; /* from there on their square costs more than binding again */
 
 /* X(DUCKDB_TYPE_..., layout kind, width, limit, name) */
 #define PLAIN_TYPES(X)                                                                             \

@@ -74,9 +74,10 @@ int ei_plan_instantiate(struct ei_plan_ctx *ctx, const char *sql, const struct e
     return EI_PLAN_OK;
 }
 
-/* The partial columns of aggregate i, and what it becomes behind the exchange. */
+/* The partial columns of aggregate i, and what it becomes behind the exchange. Their names have its
+ * number, so only the keys at the head of the list can have them, too. */
 static int add_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, size_t i,
-                         struct ei_plan_template *t, struct json_object *list) {
+                         struct ei_plan_template *t, struct json_object *list, size_t keys) {
     struct json_object *aggregate = ei_tree_at(a->aggregates, i), *item;
     const struct ei_plan_agg_rule *rule = a->rules[i];
     struct ei_plan_template final = {.table = ei_plan_next_input(ctx)};
@@ -86,14 +87,14 @@ static int add_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, size_t 
         if (status != EI_PLAN_OK)
             return status;
         char *column = ei_asprintf("%s_%zu%s", name, i + 1, k == 0 ? "" : k == 1 ? "b" : "c");
-        final.columns[k] = ei_plan_add_item(ctx, list, item, column);
+        final.columns[k] = ei_plan_add_beside(ctx, list, keys, item, column);
         free(column);
     }
     const char *sql = ei_plan_agg_final(ctx, rule, a->types->columns[i].type);
     int status = ei_plan_instantiate(ctx, sql, &final, &item);
     if (status != EI_PLAN_OK)
         return status;
-    json_object_array_add(a->map.from, ei_tree_copy(aggregate));
+    json_object_array_add(a->map.from, json_object_get(aggregate));
     json_object_array_add(a->map.to, item);
     return EI_PLAN_OK;
 }
@@ -174,7 +175,7 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
     for (size_t i = 0; i < ei_tree_len(a->aggregates) && status == EI_PLAN_OK; i++) {
         struct ei_plan_template t = template_of(ei_tree_at(a->aggregates, i));
         if (!ei_plan_agg_counts_once(ei_tree_at(a->aggregates, i)))
-            status = add_aggregate(ctx, a, i, &t, list);
+            status = add_aggregate(ctx, a, i, &t, list, keys);
     }
     if (status != EI_PLAN_OK)
         return status;
@@ -257,7 +258,7 @@ int ei_plan_aggregate_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block
     struct json_object *list = ei_tree_get(counts.tree, "select_list");
     for (size_t i = 0; i < ei_tree_len(a->aggregates) && status == EI_PLAN_OK; i++) {
         struct ei_plan_template t = {.x = value, .distinct = true};
-        status = add_aggregate(ctx, a, i, &t, list);
+        status = add_aggregate(ctx, a, i, &t, list, 0);
     }
     if (status == EI_PLAN_OK)
         status = ei_plan_aggregate_send(ctx, b, a, &counts, out, &input);

@@ -61,7 +61,7 @@ static int set_rules(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei
         struct json_object *children = ei_tree_get(ei_tree_at(a->aggregates, i), "children");
         json_object_array_add(arguments, ei_tree_len(children) == 0
                                              ? ei_tree_int(1)
-                                             : ei_tree_copy(ei_tree_at(children, 0)));
+                                             : json_object_get(ei_tree_at(children, 0)));
     }
     a->rules = ei_calloc(count + 1, sizeof(void *));
     a->types = ei_calloc(1, sizeof *a->types);
@@ -180,8 +180,8 @@ const char *ei_plan_item_name(struct json_object *expression, const char *otherw
     return otherwise;
 }
 
-static bool is_taken(struct json_object *list, const char *name) {
-    for (size_t i = 0; i < ei_tree_len(list); i++) {
+static bool is_taken(struct json_object *list, size_t rivals, const char *name) {
+    for (size_t i = 0; i < rivals; i++) {
         struct json_object *item = ei_tree_at(list, i);
         const char *alias = ei_tree_str(item, "alias");
         if (strcasecmp(alias[0] != '\0' ? alias : ei_plan_item_name(item, ""), name) == 0)
@@ -192,8 +192,13 @@ static bool is_taken(struct json_object *list, const char *name) {
 
 const char *ei_plan_add_item(struct ei_plan_ctx *ctx, struct json_object *list,
                              struct json_object *item_owned, const char *name) {
+    return ei_plan_add_beside(ctx, list, ei_tree_len(list), item_owned, name);
+}
+
+const char *ei_plan_add_beside(struct ei_plan_ctx *ctx, struct json_object *list, size_t rivals,
+                               struct json_object *item_owned, const char *name) {
     char *unique = ei_strdup(name);
-    for (unsigned n = 2; is_taken(list, unique); n++) {
+    for (unsigned n = 2; is_taken(list, rivals, unique); n++) {
         free(unique);
         unique = ei_asprintf("%s_%u", name, n);
     }

@@ -266,6 +266,11 @@ static bool describe_plain(struct ei_plan_ctx *ctx, struct json_object *node,
         struct json_object *item = ei_tree_at(list, i);
         const struct ei_plan_column *c = plain_column(table, alias, item);
         const char *name = ei_tree_str(item, "alias");
+        int64_t value;
+        if (ei_tree_int_value(item, &value) && value == 1) { /* stands for the * of count(*) */
+            ei_plan_schema_add(out, name[0] != '\0' ? name : "1", "INTEGER");
+            continue;
+        }
         if (c != NULL)
             ei_plan_schema_add(out, name[0] != '\0' ? name : c->name, c->type);
         plain = c != NULL;

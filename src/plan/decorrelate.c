@@ -466,6 +466,8 @@ static bool collect_subquery(void *arg, struct json_object *node) {
 static void remove_listed(struct removing *r) {
     struct json_object *found = ei_plan_own(r->ctx, json_object_new_array());
     ei_tree_walk_block(ei_tree_get(r->node, "select_list"), collect_subquery, found);
+    if (ei_tree_len(found) == 0)
+        return;
     struct json_object *list = ei_tree_copy(ei_tree_get(r->node, "select_list"));
     struct json_object *from = ei_tree_copy(ei_tree_get(r->node, "from_table"));
     unsigned before = r->count;
@@ -486,6 +488,8 @@ static void remove_listed(struct removing *r) {
 }
 
 int ei_plan_decorrelate(struct ei_plan_ctx *ctx, struct json_object *node) {
+    if (ei_plan_subquery_in(node) == NULL)
+        return EI_PLAN_OK;
     struct removing r = {.ctx = ctx, .node = node};
     struct json_object *conjuncts = ei_plan_own(ctx, json_object_new_array()), *kept = NULL;
     ei_tree_conjuncts(ei_tree_get(node, "where_clause"), conjuncts);

@@ -385,6 +385,9 @@ struct json_object *ei_plan_send_arguments(struct ei_plan_sending *s,
  * the group columns (its first ones); the last stage over its exchange. */
 const char *ei_plan_add_item(struct ei_plan_ctx *ctx, struct json_object *list,
                              struct json_object *item_owned, const char *name);
+/* Where only the first `rivals` items can have that name. */
+const char *ei_plan_add_beside(struct ei_plan_ctx *ctx, struct json_object *list, size_t rivals,
+                               struct json_object *item_owned, const char *name);
 void ei_plan_group_by_first(struct json_object *node, size_t count); /* of its select list */
 const char *ei_plan_item_name(struct json_object *expression, const char *otherwise);
 int ei_plan_aggregate_send(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_agg *a,

@@ -96,6 +96,7 @@ static void name_columns(Eider__V1__StageSpec *spec, const struct ei_plan_schema
 static int close_result(struct planning *p, struct ei_plan_frag *f) {
     struct ei_plan_ctx *ctx = &p->ctx;
     struct ei_plan_schema given;
+    set_names(f->tree, &p->out); /* first, so that DuckDB binds one text and not two */
     int status = ei_plan_describe(ctx, f->tree, &given);
     if (status != EI_PLAN_OK)
         return status;
@@ -104,7 +105,6 @@ static int close_result(struct planning *p, struct ei_plan_frag *f) {
     ei_plan_schema_release(&given);
     if (status != EI_PLAN_OK)
         return status;
-    set_names(f->tree, &p->out);
     status = ei_plan_close(ctx, f, EIDER__V1__DISTRIBUTION__DISTRIBUTION_RESULT, NULL, 0, 1, NULL);
     if (status == EI_PLAN_OK)
         name_columns(ctx->stages[ctx->stage_count - 1]->spec, &p->out);
@@ -247,7 +247,7 @@ static int plan(struct planning *p, struct json_object *tree, Eider__V1__JobSpec
     if (ei_tree_len(statements) != 1)
         return ei_fail(ctx->e, EI_INVALID, "exactly one statement is expected, this text has %zu",
                        ei_tree_len(statements));
-    p->node = ei_plan_own(ctx, ei_tree_copy(ei_tree_get(ei_tree_at(statements, 0), "node")));
+    p->node = ei_tree_get(ei_tree_at(statements, 0), "node");
     if (ei_tree_settle(p->node, ctx->env->to_sql, ctx->env->ctx, ctx->e) != 0)
         return -1;
     struct ei_plan_names names = {0};

@@ -78,7 +78,7 @@ struct ei_plan_env {
     bool own_order_defaults; /* the session says what an ORDER BY without ASC or NULLS means */
 };
 
-/* Plans one SELECT. `sql` is the user's text, `tree` its parse tree (not kept, not changed).
+/* Plans one SELECT. `sql` is the user's text, `tree` its parse tree (not kept, but edited).
  * On success *out is a fresh JobSpec (eider__v1__job_spec__free_unpacked) with plan_text filled.
  * An error means the query itself is wrong (DuckDB's text, EI_INVALID) or a table cannot be read.
  */

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #define VIEW_DEPTH_MAX 32
+#define LONG_REF_PARTS 4 /* catalogue, schema, table, column */
 
 const Eider__V1__CatalogEntry *ei_catalog_find(const Eider__V1__CatalogListReply *catalog,
                                                const char *name) {
@@ -110,11 +111,20 @@ static int expand_table(struct expander *x, struct json_object *node, const stru
     return 0;
 }
 
+static bool find_changing(void *arg, struct json_object *node) {
+    bool *found = arg;
+    *found = *found || ei_tree_is_subquery(node) || ei_tree_ref_parts(node) >= LONG_REF_PARTS;
+    return !*found;
+}
+
 /* A column without a name has that of its text: the view's name stays in it. */
 static int expand_item(struct expander *x, struct json_object *item, const struct scope *scope,
                        int depth) {
+    bool changed = x->changed, may_change = false;
+    ei_tree_walk(item, find_changing, &may_change);
+    if (!may_change)
+        return 0;
     struct json_object *own = ei_tree_copy(item);
-    bool changed = x->changed;
     char *name = NULL;
     x->changed = false;
     int rc = expand(x, item, scope, depth);
@@ -160,7 +170,8 @@ static int expand_with(struct expander *x, struct json_object *node, struct json
 
 /* memory.main.t.x, where DuckDB alone has its tables */
 static void shorten_ref(struct expander *x, struct json_object *ref) {
-    if (ei_tree_ref_parts(ref) < 4 || strcasecmp(ei_tree_ref_part(ref, 0), "memory") != 0 ||
+    if (ei_tree_ref_parts(ref) < LONG_REF_PARTS ||
+        strcasecmp(ei_tree_ref_part(ref, 0), "memory") != 0 ||
         strcasecmp(ei_tree_ref_part(ref, 1), "main") != 0)
         return;
     (void)json_object_array_del_idx(ei_tree_get(ref, "column_names"), 0, 2);
