@@ -105,10 +105,13 @@ int ei_host_duck_open(struct ei_query_host *h, struct ei_error *e) {
         return -1;
     h->functions = ei_functions_create(h);
     h->syntax = ei_syntax_create(h);
+    h->long_ones = ei_long_create();
     return 0;
 }
 
 void ei_host_duck_close(struct ei_query_host *h) {
+    ei_long_destroy(h->long_ones);
+    h->long_ones = NULL;
     ei_syntax_destroy(h->syntax);
     h->syntax = NULL;
     ei_duck_engine_close(h->duck);

@@ -45,6 +45,12 @@ struct ei_syntax_line;
 duckdb_connection ei_syntax_lend(struct ei_syntax *s, struct ei_syntax_line **line);
 void ei_syntax_take_back(struct ei_syntax *s, struct ei_syntax_line *line); /* NULL-safe */
 
+/* ---- long.c ---- */
+struct ei_long *ei_long_create(void); /* NULL: there is no thread for it, each lane does its own */
+void ei_long_destroy(struct ei_long *l);
+/* Returns when the work on this statement is done, which may be by another thread. */
+void ei_long_run(struct ei_long *l, const char *sql, void (*work)(void *arg), void *arg);
+
 /* ---- phantoms.c ---- */
 int ei_phantoms_register(struct ei_duck_engine *engine, struct ei_error *e);
 /* ei_describe over tables that are not created. False: that has to be done, also to learn of an

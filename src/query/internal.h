@@ -50,6 +50,7 @@ struct ei_query_host { /* host.h */
     struct ei_memo *memo; /* what DuckDB made of texts, what was found out about files */
     struct ei_functions *functions;
     struct ei_syntax *syntax;
+    struct ei_long *long_ones;
     struct ei_test_sizes test;
     struct ei_graves *graves;
     struct ei_map writes;     /* job id -> struct ei_left: whose hidden directory is still there */

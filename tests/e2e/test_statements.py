@@ -1,5 +1,6 @@
 """Statements that write or define: COPY, CREATE TABLE AS, INSERT, views, ANALYZE, SET, parameters. What was
 written is read by one DuckDB; killed, failed and cancelled attempts leave nothing."""
+import concurrent.futures
 import glob
 import json
 import os
@@ -77,6 +78,19 @@ def test_long_statements():
     assert count("SELECT count(*) FROM " + "(SELECT * FROM " * 150 + EVENTS + ")" * 150) == count(f"SELECT count(*) FROM {EVENTS}")
     done = CLUSTER.cli("sql", stdin=f"SELECT * FROM {EVENTS} WHERE id IN ({', '.join(map(str, range(40000)))})")
     assert done.returncode == 1 and "too long to be planned" in done.stderr, done
+    assert CLUSTER.recorded_pids("gateway") == gateway, "the gateway died"
+
+
+def test_long_statements_at_once():
+    """Each takes a third of what the gateway may have."""
+    def explain(first):
+        sums = ", ".join(f"sum(id + {first + i})" for i in range(4000))
+        done = CLUSTER.cli("explain", f"SELECT {sums}, sum(id - {first}) AS last FROM {EVENTS}", timeout=300)
+        assert done.returncode == 0 and f"(id - {first})" in done.stdout, done.stderr
+
+    gateway = CLUSTER.recorded_pids("gateway")
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(explain, range(6)))
     assert CLUSTER.recorded_pids("gateway") == gateway, "the gateway died"
 
 

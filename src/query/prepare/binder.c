@@ -20,7 +20,7 @@
 
 /* Expressions nest deeply: json-c's own limit is 32 levels. */
 #define TREE_DEPTH_MAX 4000
-#define TREE_BYTES_MAX (4u << 20) /* as text; in memory, with its copies, a hundred times that */
+#define TREE_BYTES_MAX (4u << 20) /* as text; in memory, with its copies, sixty times that */
 #define TOO_LONG "put lists of constants into a file or a table, or use VALUES alone"
 
 struct loaded {
@@ -177,8 +177,8 @@ static int parse_text(struct ei_binder *b, const char *sql, char **text, struct 
     return rc;
 }
 
-int ei_binder_parse(struct ei_binder *b, const char *sql, struct json_object **tree,
-                    struct ei_error *e) {
+static int parse_tree(struct ei_binder *b, const char *sql, struct json_object **tree,
+                      struct ei_error *e) {
     char *text = NULL;
     if (parse_text(b, sql, &text, e) != 0)
         return -1;
@@ -202,6 +202,26 @@ int ei_binder_parse(struct ei_binder *b, const char *sql, struct json_object **t
     }
     *tree = o;
     return 0;
+}
+
+struct parsing {
+    struct ei_binder *b;
+    const char *sql;
+    struct json_object **tree;
+    struct ei_error *e;
+    int rc;
+};
+
+static void parse_work(void *arg) {
+    struct parsing *w = arg;
+    w->rc = parse_tree(w->b, w->sql, w->tree, w->e);
+}
+
+int ei_binder_parse(struct ei_binder *b, const char *sql, struct json_object **tree,
+                    struct ei_error *e) {
+    struct parsing w = {b, sql, tree, e, 0};
+    ei_long_run(b->in->host->long_ones, sql, parse_work, &w);
+    return w.rc;
 }
 
 static int to_sql(void *ctx, struct json_object *tree, char **sql, struct ei_error *e) {

@@ -265,19 +265,34 @@ static int plan_anew(struct ei_binder *b, struct parsed *p, bool of_now,
     return 0;
 }
 
+struct planning {
+    struct ei_binder *b;
+    struct parsed *p;
+    bool of_now;
+    struct ei_plan_schema *schema;
+    Eider__V1__JobSpec **spec;
+    struct ei_error *e;
+    int rc;
+};
+
+static void plan_work(void *arg) {
+    struct planning *w = arg;
+    w->rc = plan_anew(w->b, w->p, w->of_now, w->schema, w->spec, w->e);
+}
+
 static int plan_parsed(struct ei_binder *b, struct parsed *p, struct ei_plan_schema *schema,
                        Eider__V1__JobSpec **spec, struct ei_error *e) {
     struct ei_memo *memo = ei_binder_input(b)->host->memo;
     char *question = ei_plans_question(b, p->text, p->named);
-    int rc = 0;
+    struct planning w = {.b = b, .p = p, .schema = schema, .spec = spec, .e = e};
     if (!ei_plans_recall(memo, question, schema, spec)) {
-        bool of_now = ei_literals_any(b, p->tree);
-        rc = plan_anew(b, p, of_now, schema, spec, e);
-        if (rc == 0 && question != NULL && !of_now)
+        w.of_now = ei_literals_any(b, p->tree);
+        ei_long_run(ei_binder_input(b)->host->long_ones, p->text, plan_work, &w);
+        if (w.rc == 0 && question != NULL && !w.of_now)
             ei_plans_remember(memo, question, schema, *spec);
     }
     free(question);
-    return rc;
+    return w.rc;
 }
 
 int ei_prepare_query(const struct ei_prepare_input *in, struct ei_binder *b, const char *sql,
