@@ -1,6 +1,6 @@
-/* Parquet: what the footers say of the values of columns. Between which numbers they lie, for
- * guesses; and whether each value of one column lies in one split only, which the planner relies
- * on.
+/* Parquet: what the footers say of the values of columns. Between which numbers they lie and
+ * how many texts there are, for guesses; and whether each value of one column lies in one split
+ * only, which the planner relies on.
  *
  * The latter needs row groups that follow each other in the order of a column, as files have that
  * were written in the order of a key or of time. Two of them that share a value are one piece. */
@@ -18,7 +18,10 @@
 /* A row for each column: its name, least and greatest value; is it apart; the row groups, counted
  * through all files, that share a value with the next one; rows, least and greatest value of each.
  * Only integers, dates and times can be apart: others are not told exactly, and integers are still
- * in order as DOUBLE. */
+ * in order as DOUBLE.
+ *
+ * Last, of text with few bytes for a row, a guess of its values: each has four bytes or more in a
+ * dictionary, and row groups with the same least one are taken to have the same ones. */
 static int query(struct ei_facts *f, struct ei_rows *out, struct ei_error *e) {
     struct ei_buf sql = {0};
     ei_buf_puts(&sql, "WITH groups AS (SELECT column_id, path_in_schema AS name, "
@@ -27,25 +30,31 @@ static int query(struct ei_facts *f, struct ei_rows *out, struct ei_error *e) {
         ei_buf_puts(&sql, i > 0 ? ", " : "");
         ei_buf_sql_string(&sql, f->files[i].path);
     }
-    ei_buf_puts(&sql, "], file_name), row_group_id) - 1 AS place, file_name, "
-                      "row_group_num_rows AS rows, "
-                      "type IN ('INT32', 'INT64') AND coalesce(stats_null_count, 1) = 0 AS exact");
+    ei_buf_puts(
+        &sql,
+        "], file_name), row_group_id) - 1 AS place, file_name, "
+        "row_group_num_rows AS rows, type = 'BYTE_ARRAY' AS is_text, stats_min_value AS first, "
+        "CASE WHEN dictionary_page_offset > 0 AND total_uncompressed_size <= 2 * rows THEN "
+        "data_page_offset - dictionary_page_offset END AS dictionary, "
+        "type IN ('INT32', 'INT64') AND coalesce(stats_null_count, 1) = 0 AS exact");
     for (int most = 0; most < 2; most++)
         ei_buf_printf(&sql,
-                      ", coalesce(TRY_CAST(stats_%s_value AS DOUBLE), "
-                      "epoch(TRY_CAST(stats_%s_value AS TIMESTAMP))) AS %s",
+                      ", CASE WHEN NOT is_text THEN coalesce(TRY_CAST(stats_%s_value AS DOUBLE), "
+                      "epoch(TRY_CAST(stats_%s_value AS TIMESTAMP))) END AS %s",
                       most ? "max" : "min", most ? "max" : "min", most ? "most" : "least");
     ei_buf_puts(&sql, " FROM ");
     ei_facts_put_call(&sql, f, "parquet_metadata", "");
     ei_buf_puts(&sql,
-                " WHERE type <> 'BYTE_ARRAY' AND row_group_num_rows > 0), pairs AS (SELECT *, "
+                " WHERE row_group_num_rows > 0), pairs AS (SELECT *, "
                 "lead(least) OVER following AS next, lead(file_name) OVER following AS next_file "
                 "FROM groups WINDOW following AS (PARTITION BY column_id ORDER BY place)) "
                 "SELECT name, min(least), max(most), count(least) = count(*) AND count(most) = "
                 "count(*), bool_and(exact AND (next IS NULL OR most < next OR (most = next AND "
                 "file_name = next_file))), string_agg(place, ' ' ORDER BY place) FILTER (most = "
                 "next), string_agg(concat_ws(' ', rows, least, most), ' ' ORDER BY place) FILTER "
-                "(exact AND coalesce(most <= next, true)) FROM pairs GROUP BY column_id, name "
+                "(exact AND coalesce(most <= next, true)), CASE WHEN bool_and(is_text AND "
+                "dictionary IS NOT NULL) THEN max(dictionary) / 4 * "
+                "count(DISTINCT first) END FROM pairs GROUP BY column_id, name "
                 "ORDER BY column_id");
     int rc = ei_rows_query(f->c, sql.data, out, e);
     ei_buf_release(&sql);
@@ -157,10 +166,14 @@ int ei_facts_ranges(struct ei_facts *f, uint64_t target_bytes, bool by_groups, c
         f->out->ranges[i] = (struct ei_range){.least = 1, .most = 0};
     for (size_t i = 0; i < rows.row_count; i++) {
         size_t column = column_of(f, ei_rows_at(&rows, i, 0));
-        if (column == columns || !is_true(&rows, i, 3) || is_in_path(f, ei_rows_at(&rows, i, 0)))
+        if (column == columns || is_in_path(f, ei_rows_at(&rows, i, 0)))
             continue;
-        f->out->ranges[column] = (struct ei_range){strtod(ei_rows_at(&rows, i, 1), NULL),
-                                                   strtod(ei_rows_at(&rows, i, 2), NULL)};
+        if (ei_rows_at(&rows, i, 7) != NULL)
+            f->out->ranges[column].texts = EI_MAX(strtod(ei_rows_at(&rows, i, 7), NULL), 0.0);
+        if (!is_true(&rows, i, 3))
+            continue;
+        f->out->ranges[column] = (struct ei_range){.least = strtod(ei_rows_at(&rows, i, 1), NULL),
+                                                   .most = strtod(ei_rows_at(&rows, i, 2), NULL)};
         if (f->out->apart > 0 || !is_apart(f, &rows, i, target_bytes, by_groups))
             continue;
         f->out->apart = column + 1;

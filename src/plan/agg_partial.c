@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define FEW_COUNTS 50000 /* one task sums them in a few milliseconds */
+
 struct filling {
     struct ei_plan_ctx *ctx;
     const struct ei_plan_template *t;
@@ -106,13 +108,15 @@ static struct ei_plan_template template_of(struct json_object *aggregate) {
                                      .filter = ei_tree_get(aggregate, "filter")};
 }
 
-/* Group columns first; they are what the exchange is keyed by. */
-static void add_groups(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, struct json_object *list) {
+/* Group columns first; they are what the exchange is keyed by. `values`: what stands for each here.
+ */
+static void add_groups(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, struct json_object *values,
+                       struct json_object *list) {
     const char *input = ei_plan_next_input(ctx);
     for (size_t i = 0; i < ei_tree_len(a->groups); i++) {
         struct json_object *group = ei_tree_at(a->groups, i);
-        const char *name =
-            ei_plan_add_item(ctx, list, ei_tree_copy(group), ei_plan_item_name(group, "group_key"));
+        const char *name = ei_plan_add_item(ctx, list, ei_tree_copy(ei_tree_at(values, i)),
+                                            ei_plan_item_name(group, "group_key"));
         json_object_array_add(a->map.from, ei_tree_copy(group));
         json_object_array_add(a->map.to, ei_tree_column(input, name));
     }
@@ -168,7 +172,7 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                               struct ei_plan_agg *a, struct ei_plan_frag *out) {
     struct json_object *list = json_object_new_array();
     struct json_object *node = ei_plan_own(ctx, ei_plan_block_select(b, list));
-    add_groups(ctx, a, list);
+    add_groups(ctx, a, a->groups, list);
     keep_values(ctx, b, a, list);
     size_t keys = ei_tree_len(list);
     int status = EI_PLAN_OK;
@@ -199,8 +203,24 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
     return status != EI_PLAN_OK ? status : ei_plan_aggregate_finish(ctx, b, a, input, out);
 }
 
-bool ei_plan_aggregate_is_one_distinct(struct ei_plan_block *b, struct ei_plan_agg *a) {
-    if (ei_tree_len(a->groups) > 0 || a->sets || ei_tree_len(a->aggregates) == 0)
+/* The counts of all partitions; 0: nobody knows. */
+static uint64_t counted_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                             const struct ei_plan_agg *a) {
+    double groups = ei_plan_groups_of(ctx, &b->scope, a->groups, ei_tree_len(a->groups));
+    return (uint64_t)(EI_MIN(groups, (double)b->base.rows) * ei_plan_partitions(ctx, b->base.rows));
+}
+
+/* Sent by few groups, most rows would go to a few tasks. */
+static bool are_few(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                    const struct ei_plan_agg *a) {
+    uint64_t rows = counted_rows(ctx, b, a);
+    return rows > 0 && rows <= FEW_COUNTS && ei_plan_partitions(ctx, b->base.rows) > 1;
+}
+
+bool ei_plan_aggregate_is_one_distinct(const struct ei_plan_ctx *ctx, struct ei_plan_block *b,
+                                       struct ei_plan_agg *a) {
+    if (a->sets || ei_tree_len(a->aggregates) == 0 ||
+        (ei_tree_len(a->groups) > 0 && !are_few(ctx, b, a)))
         return false;
     struct json_object *first =
         ei_tree_at(ei_tree_get(ei_tree_at(a->aggregates, 0), "children"), 0);
@@ -216,9 +236,10 @@ bool ei_plan_aggregate_is_one_distinct(struct ei_plan_block *b, struct ei_plan_a
     return ei_plan_hashable(a->types->columns[0].type);
 }
 
-/* The distinct values, sent by value: no value is in two partitions. */
+/* The distinct values of each group, sent by value: no value is in two partitions. `sent` gets the
+ * columns of the exchange, the value last. */
 static int send_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_agg *a,
-                       uint32_t partitions, struct json_object **value, const char **input) {
+                       uint32_t partitions, struct json_object *sent, const char **input) {
     struct json_object *list = json_object_new_array();
     struct ei_plan_frag values;
     ei_plan_frag_like(&values, &b->base);
@@ -227,16 +248,20 @@ static int send_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct 
     values.tree = ei_plan_own(ctx, ei_plan_block_select(b, list));
     values.again = true;
     struct json_object *x = ei_tree_at(ei_tree_get(ei_tree_at(a->aggregates, 0), "children"), 0);
-    const char *name = ei_plan_add_item(ctx, list, ei_tree_copy(x), ei_plan_item_name(x, "value"));
+    uint32_t key = (uint32_t)ei_tree_len(a->groups);
+    for (size_t i = 0; i <= key; i++) {
+        struct json_object *item = i < key ? ei_tree_at(a->groups, i) : x;
+        const char *name =
+            ei_plan_add_item(ctx, list, ei_tree_copy(item), ei_plan_item_name(item, "value"));
+        json_object_array_add(sent, ei_tree_column(ei_plan_next_input(ctx), name));
+    }
     struct json_object *modifier = ei_tree_modifier("DISTINCT_MODIFIER");
     ei_tree_set(modifier, "distinct_on_targets", json_object_new_array());
     json_object_array_add(ei_tree_get(values.tree, "modifiers"), modifier);
-    *value = ei_plan_own(ctx, ei_tree_column(ei_plan_next_input(ctx), name));
-    uint32_t key = 0;
     int status = ei_plan_close(ctx, &values, EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH, &key, 1,
                                partitions, input);
     if (status == EI_PLAN_OK)
-        ei_plan_offer_ungrouped(ctx, b, 1);
+        ei_plan_offer_ungrouped(ctx, b, key + 1);
     ei_plan_frag_release(&values);
     return status;
 }
@@ -244,21 +269,24 @@ static int send_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct 
 int ei_plan_aggregate_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                                    struct ei_plan_agg *a, struct ei_plan_frag *out) {
     uint32_t partitions = ei_plan_partitions(ctx, b->base.rows);
-    struct json_object *value = NULL;
+    struct json_object *sent = ei_plan_own(ctx, json_object_new_array());
+    size_t groups = ei_tree_len(a->groups);
     const char *input = NULL;
-    int status = send_values(ctx, b, a, partitions, &value, &input);
+    int status = send_values(ctx, b, a, partitions, sent, &input);
     if (status != EI_PLAN_OK)
         return status;
     struct ei_plan_frag counts = {.spread = EI_PLAN_HASH,
                                   .partitions = partitions,
-                                  .rows = 1,
+                                  .rows = groups == 0 ? 1 : counted_rows(ctx, b, a),
                                   .what = ei_strdup("partial aggregate of distinct values")};
     counts.tree = ei_plan_own(ctx, ei_tree_select_node());
     ei_tree_set(counts.tree, "from_table", ei_tree_table(input, input));
     struct json_object *list = ei_tree_get(counts.tree, "select_list");
+    add_groups(ctx, a, sent, list);
+    ei_plan_group_by_first(counts.tree, groups);
     for (size_t i = 0; i < ei_tree_len(a->aggregates) && status == EI_PLAN_OK; i++) {
-        struct ei_plan_template t = {.x = value, .distinct = true};
-        status = add_aggregate(ctx, a, i, &t, list, 0);
+        struct ei_plan_template t = {.x = ei_tree_at(sent, groups), .distinct = true};
+        status = add_aggregate(ctx, a, i, &t, list, groups);
     }
     if (status == EI_PLAN_OK)
         status = ei_plan_aggregate_send(ctx, b, a, &counts, out, &input);

@@ -2,9 +2,9 @@
  *
  *   partial   every aggregate has a rule: partial results by group, sent by group, merged; also
  *             beside count(DISTINCT x) and the like, by group and x
- *   one       SELECT count(DISTINCT x) and the like, ungrouped: rows sent by x, counted, summed
- *   raw       anything else (median, count(DISTINCT x) by group): the needed columns, sent by
- * group, and the user's own aggregates over them */
+ *   one       count(DISTINCT x) and the like, of no or few groups: rows sent by x, counted, summed
+ *   raw       anything else (median, count(DISTINCT x) of many groups): the needed columns, sent
+ *             by group, and the user's own aggregates over them */
 #include "plan/internal.h"
 
 #include <stdlib.h>
@@ -162,7 +162,7 @@ int ei_plan_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct e
     if (status == EI_PLAN_OK) {
         if (all_partial(&a) || partial_by_value(ctx, b, &a))
             status = ei_plan_aggregate_partial(ctx, b, &a, out);
-        else if (ei_plan_aggregate_is_one_distinct(b, &a))
+        else if (ei_plan_aggregate_is_one_distinct(ctx, b, &a))
             status = ei_plan_aggregate_one_distinct(ctx, b, &a, out);
         else
             status = ei_plan_aggregate_raw(ctx, b, &a, out);

@@ -77,8 +77,9 @@ double ei_plan_values_of(const struct ei_plan_ctx *ctx, const struct ei_plan_sco
     double values = counted(ctx, s, at.leaf, at.column);
     if (values > 0 || relation == NULL || relation->ranges == NULL)
         return values;
+    const struct ei_range *r = &relation->ranges[at.column];
     values =
-        values_in(&relation->ranges[at.column], s->leaves[at.leaf].columns.columns[at.column].type);
+        r->texts > 0 ? r->texts : values_in(r, s->leaves[at.leaf].columns.columns[at.column].type);
     return values <= (double)relation->rows ? values : 0;
 }
 

@@ -368,7 +368,8 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                               struct ei_plan_agg *a, struct ei_plan_frag *out);
 int ei_plan_aggregate_raw(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_agg *a,
                           struct ei_plan_frag *out);
-bool ei_plan_aggregate_is_one_distinct(struct ei_plan_block *b, struct ei_plan_agg *a);
+bool ei_plan_aggregate_is_one_distinct(const struct ei_plan_ctx *ctx, struct ei_plan_block *b,
+                                       struct ei_plan_agg *a);
 int ei_plan_aggregate_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                                    struct ei_plan_agg *a, struct ei_plan_frag *out);
 /* Sends what a call reads as columns of `list`; the call over them, fresh. */

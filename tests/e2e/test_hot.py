@@ -129,6 +129,17 @@ def test_rows_that_do_not_group_are_sent_as_they_are():
         CLUSTER.check_against_oracle(query)
 
 
+def test_distinct_values_of_few_groups_are_spread_by_value():
+    path = made("few.parquet", "SELECT ['a', 'a', 'a', 'b', NULL][i % 5 + 1] AS word, nullif(i % 7, 3) AS g, "
+                               "if(i % 7 = 5, NULL, hash(i) % 300000) AS x, md5((i % 900000)::TEXT) AS t, "
+                               "'n' || i // 10 AS rising FROM range(1200000) t(i)")
+    for keys, spread in (("word", True), ("g", True), ("g, word", True), ("t", False), ("rising", False)):
+        query = f"SELECT {keys}, count(DISTINCT x) AS n, avg(DISTINCT x) AS a FROM '{path}' GROUP BY {keys} " \
+                f"ORDER BY n DESC, {keys} LIMIT 30"
+        assert ("by hash of x\n" in figures(query)) == spread, figures(query)
+        CLUSTER.check_against_oracle(query)
+
+
 def test_sums_go_beside_distinct_values():
     path = made("beside.parquet", "SELECT nullif(i % 50, 7) AS g, nullif(hash(i) % 9000, 5) AS x, md5(i::TEXT) AS t, "
                                   "(i / 100)::DECIMAL(12, 2) AS m, nullif(i % 9, 0) AS v FROM range(1200000) t(i)")

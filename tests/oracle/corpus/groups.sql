@@ -4,6 +4,11 @@
 SELECT KEY AS key, count(*) AS n, sum(id) AS s, min(id) AS a FROM ev GROUP BY KEY;
 -- for KEYS: k, g | s, flag | g, t, flag | day, k | k, k | g, g + 1 | 1, 2 | g, s, d | x, s
 SELECT KEYS, count(*) AS n FROM ev GROUP BY KEYS;
+-- for KEYS: g | t | g, t | t, flag | day
+-- for AGG: count(DISTINCT k) AS c | count(DISTINCT g) AS c | sum(DISTINCT m) AS s, avg(DISTINCT m) AS a | count(DISTINCT s) + 1 AS c, max(DISTINCT s) AS m | rank() OVER (ORDER BY count(DISTINCT id)) AS r
+SELECT KEYS, AGG FROM ev GROUP BY KEYS;
+-- for COND: id < 0 | k IS NULL | g < 3
+SELECT g FROM ev WHERE COND GROUP BY g HAVING count(DISTINCT k) <> 1;
 -- for KEY: t8 | t128 | u64 | m4 | m38 | tm | tz | tns | tsec | b | l | st | mp | u | iv | ll | js | f | day | u8
 SELECT KEY AS key, count(*) AS n, max(id) AS m FROM types WHERE id % 3 <> 1 GROUP BY KEY;
 -- for SETS: GROUPING SETS ((g, flag), (g), ()) | ROLLUP (g, flag) | CUBE (g, flag) | GROUPING SETS ((g), (flag)) | GROUPING SETS ((), ()) | ROLLUP (flag), g | CUBE (t), ROLLUP (flag) | GROUPING SETS ((g), (g)) | GROUPING SETS (ROLLUP (t, flag), (g)) | g, CUBE (flag) | GROUPING SETS (())
