@@ -70,27 +70,6 @@ int ei_handle_register_table(duckdb_connection c, const char *name,
     return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function %s", name);
 }
 
-int ei_handle_register_test(duckdb_connection c, const char *name, const duckdb_type *parameters,
-                            size_t count, duckdb_scalar_function_t function, struct ei_error *e) {
-    duckdb_scalar_function f = duckdb_create_scalar_function();
-    duckdb_logical_type boolean = duckdb_create_logical_type(DUCKDB_TYPE_BOOLEAN);
-    duckdb_scalar_function_set_name(f, name);
-    for (size_t i = 0; i < count; i++) {
-        duckdb_logical_type type = duckdb_create_logical_type(parameters[i]);
-        duckdb_scalar_function_add_parameter(f, type);
-        duckdb_destroy_logical_type(&type);
-    }
-    duckdb_scalar_function_set_return_type(f, boolean);
-    duckdb_scalar_function_set_special_handling(f);
-    duckdb_scalar_function_set_function(f, function);
-    duckdb_state state = duckdb_register_scalar_function(c, f);
-    duckdb_destroy_logical_type(&boolean);
-    duckdb_destroy_scalar_function(&f);
-    if (state == DuckDBSuccess)
-        return 0;
-    return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function %s", name);
-}
-
 void *ei_handle_of_call(duckdb_bind_info info, enum ei_handle_kind kind) {
     duckdb_value argument = duckdb_bind_get_parameter(info, 0);
     void *found = ei_handle_get(kind, duckdb_get_uint64(argument));

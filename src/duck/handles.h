@@ -25,9 +25,6 @@ int ei_handle_register_table(duckdb_connection c, const char *name,
                              duckdb_table_function_bind_t bind, duckdb_table_function_init_t init,
                              duckdb_table_function_init_t local_init,
                              duckdb_table_function_t function, struct ei_error *e);
-/* A function to BOOLEAN, which is called for NULLs, too. */
-int ei_handle_register_test(duckdb_connection c, const char *name, const duckdb_type *parameters,
-                            size_t count, duckdb_scalar_function_t function, struct ei_error *e);
 /* While a table function is bound: what its number stands for, or NULL. */
 void *ei_handle_of_call(duckdb_bind_info info, enum ei_handle_kind kind);
 

@@ -1,6 +1,7 @@
 #include "duck/natives.h"
 
 #include "base/mem.h"
+#include "duck/scalar.h"
 #include "duck/types.h"
 #include "duck/vectors.h"
 
@@ -187,27 +188,13 @@ static void run(duckdb_function_info info, duckdb_data_chunk chunk, duckdb_vecto
 }
 
 static int register_one(duckdb_connection c, const struct ei_native *n, struct ei_error *e) {
-    duckdb_scalar_function f = duckdb_create_scalar_function();
-    duckdb_logical_type result = duckdb_create_logical_type(type_of(n->form[0]));
-    duckdb_scalar_function_set_name(f, n->name);
-    for (const char *p = n->form + 2; *p != '\0'; p++) {
-        duckdb_logical_type t = duckdb_create_logical_type(type_of(*p));
-        if (*p == '*')
-            duckdb_scalar_function_set_varargs(f, t);
-        else
-            duckdb_scalar_function_add_parameter(f, t);
-        duckdb_destroy_logical_type(&t);
-    }
-    duckdb_scalar_function_set_return_type(f, result);
-    duckdb_scalar_function_set_special_handling(f); /* NULLs are ours */
-    duckdb_scalar_function_set_extra_info(f, (void *)(uintptr_t)n, NULL);
-    duckdb_scalar_function_set_function(f, run);
-    duckdb_state state = duckdb_register_scalar_function(c, f);
-    duckdb_destroy_logical_type(&result);
-    duckdb_destroy_scalar_function(&f);
-    return state == DuckDBSuccess
-               ? 0
-               : ei_fail(e, EI_INTERNAL, "DuckDB does not take the function %s", n->name);
+    struct ei_scalar s = {
+        .name = n->name, .function = run, .result = type_of(n->form[0]), .extra = n};
+    const char *parameters = n->form + 2;
+    EI_ASSERT(strlen(parameters) <= EI_SCALAR_PARAMETERS_MAX);
+    for (size_t i = 0; parameters[i] != '\0'; i++)
+        *(parameters[i] == '*' ? &s.more : &s.parameters[i]) = type_of(parameters[i]);
+    return ei_scalar_register(c, &s, e);
 }
 
 static int register_all(duckdb_connection c, const struct ei_native *list, struct ei_error *e) {

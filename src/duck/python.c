@@ -1,5 +1,6 @@
 #include "duck/python.h"
 #include "base/mem.h"
+#include "duck/scalar.h"
 #include "os/filter.h"
 #include "os/os.h"
 
@@ -343,18 +344,10 @@ static void run(duckdb_function_info info, duckdb_data_chunk chunk, duckdb_vecto
 }
 
 int ei_duck_register_python(duckdb_connection c, struct ei_error *e) {
-    duckdb_scalar_function f = duckdb_create_scalar_function();
-    duckdb_logical_type text = duckdb_create_logical_type(DUCKDB_TYPE_VARCHAR);
-    duckdb_scalar_function_set_name(f, "eider_python");
-    duckdb_scalar_function_add_parameter(f, text);
-    duckdb_scalar_function_add_parameter(f, text);
-    duckdb_scalar_function_set_return_type(f, text);
-    duckdb_scalar_function_set_special_handling(f); /* a function may give NULL */
-    duckdb_scalar_function_set_function(f, run);
-    duckdb_state state = duckdb_register_scalar_function(c, f);
-    duckdb_destroy_logical_type(&text);
-    duckdb_destroy_scalar_function(&f);
-    return state == DuckDBSuccess
-               ? 0
-               : ei_fail(e, EI_INTERNAL, "DuckDB does not take the function eider_python");
+    static const struct ei_scalar PYTHON = {
+        .name = "eider_python",
+        .function = run,
+        .result = DUCKDB_TYPE_VARCHAR,
+        .parameters = {DUCKDB_TYPE_VARCHAR, DUCKDB_TYPE_VARCHAR}};
+    return ei_scalar_register(c, &PYTHON, e);
 }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "duck/handles.h"
+#include "duck/scalar.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -142,7 +143,9 @@ static void sieve_function(duckdb_function_info info, duckdb_data_chunk input,
 }
 
 int ei_duck_register_sieve(duckdb_connection c, struct ei_error *e) {
-    static const duckdb_type PARAMETERS[] = {DUCKDB_TYPE_BIGINT, DUCKDB_TYPE_UBIGINT};
-    return ei_handle_register_test(c, "eider_sieve", PARAMETERS, EI_ARRAY_LEN(PARAMETERS),
-                                   sieve_function, e);
+    static const struct ei_scalar SIEVE = {.name = "eider_sieve",
+                                           .function = sieve_function,
+                                           .result = DUCKDB_TYPE_BOOLEAN,
+                                           .parameters = {DUCKDB_TYPE_BIGINT, DUCKDB_TYPE_UBIGINT}};
+    return ei_scalar_register(c, &SIEVE, e);
 }

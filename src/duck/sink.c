@@ -9,6 +9,7 @@
 #include "duck/errors.h"
 #include "duck/exchange_writer.h"
 #include "duck/handles.h"
+#include "duck/scalar.h"
 #include "duck/types.h"
 #include "duck/vectors.h"
 
@@ -88,26 +89,13 @@ static void sink_function(duckdb_function_info info, duckdb_data_chunk input,
 }
 
 int ei_duck_register_sink(duckdb_connection c, struct ei_error *e) {
-    duckdb_scalar_function f = duckdb_create_scalar_function();
-    duckdb_logical_type ubigint = duckdb_create_logical_type(DUCKDB_TYPE_UBIGINT);
-    duckdb_logical_type bigint = duckdb_create_logical_type(DUCKDB_TYPE_BIGINT);
-    duckdb_logical_type any = duckdb_create_logical_type(DUCKDB_TYPE_ANY);
-    duckdb_scalar_function_set_name(f, "eider_sink");
-    duckdb_scalar_function_add_parameter(f, ubigint);
-    duckdb_scalar_function_add_parameter(f, ubigint);
-    duckdb_scalar_function_set_varargs(f, any);
-    duckdb_scalar_function_set_return_type(f, bigint);
-    duckdb_scalar_function_set_volatile(f);
-    duckdb_scalar_function_set_special_handling(f);
-    duckdb_scalar_function_set_function(f, sink_function);
-    duckdb_state state = duckdb_register_scalar_function(c, f);
-    duckdb_destroy_logical_type(&ubigint);
-    duckdb_destroy_logical_type(&bigint);
-    duckdb_destroy_logical_type(&any);
-    duckdb_destroy_scalar_function(&f);
-    if (state == DuckDBSuccess)
-        return 0;
-    return ei_fail(e, EI_INTERNAL, "DuckDB does not take the function eider_sink");
+    static const struct ei_scalar SINK = {.name = "eider_sink",
+                                          .function = sink_function,
+                                          .result = DUCKDB_TYPE_BIGINT,
+                                          .parameters = {DUCKDB_TYPE_UBIGINT, DUCKDB_TYPE_UBIGINT},
+                                          .more = DUCKDB_TYPE_ANY,
+                                          .is_volatile = true};
+    return ei_scalar_register(c, &SINK, e);
 }
 
 /* ---- running ---- */

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "duck/errors.h"
 #include "duck/handles.h"
+#include "duck/scalar.h"
 #include "duck/types.h"
 #include "duck/vectors.h"
 #include "os/mapped.h"
@@ -302,8 +303,11 @@ static void row_function(duckdb_function_info info, duckdb_data_chunk input, duc
 }
 
 int ei_duck_register_source(duckdb_connection c, struct ei_error *e) {
-    static const duckdb_type ANY = DUCKDB_TYPE_ANY;
-    if (ei_handle_register_test(c, "eider_row", &ANY, 1, row_function, e) != 0)
+    static const struct ei_scalar ROW = {.name = "eider_row",
+                                         .function = row_function,
+                                         .result = DUCKDB_TYPE_BOOLEAN,
+                                         .parameters = {DUCKDB_TYPE_ANY}};
+    if (ei_scalar_register(c, &ROW, e) != 0)
         return -1;
     return ei_handle_register_table(c, "eider_exchange", source_bind, source_init,
                                     source_local_init, source_function, e);

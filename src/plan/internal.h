@@ -109,7 +109,6 @@ bool ei_plan_is_aggregate(const struct ei_plan_ctx *ctx, struct json_object *nod
 /* Parses one expression of SQL; the result belongs to the context. */
 int ei_plan_parse_expression(struct ei_plan_ctx *ctx, const char *sql, struct json_object **out);
 void ei_plan_schema_copy(struct ei_plan_schema *dst, const struct ei_plan_schema *src);
-void ei_plan_schema_add(struct ei_plan_schema *s, const char *name, const char *type);
 uint32_t ei_plan_partitions(const struct ei_plan_ctx *ctx, uint64_t rows);
 /* May rows be sent by the hash of a value of this type: equal values have equal bytes? */
 bool ei_plan_hashable(const char *type);

@@ -26,6 +26,7 @@ struct ei_plan_schema {
     struct ei_plan_column *columns;
     size_t count;
 };
+void ei_plan_schema_add(struct ei_plan_schema *s, const char *name, const char *type);
 void ei_plan_schema_release(struct ei_plan_schema *s);
 
 /* What is known of a table that a query reads. Owned by whoever resolved it, for the whole call. */

@@ -301,7 +301,6 @@ void ei_prepared_release(struct ei_prepared *p);
 void ei_local_cell(struct ei_local_rows *r, const char *text);
 void ei_local_rows_release(struct ei_local_rows *r);
 void ei_catalog_rows(const Eider__V1__CatalogListReply *catalog, struct ei_local_rows *out);
-void ei_schema_add(struct ei_plan_schema *s, const char *name, const char *type);
 
 /* ---- prepare.c, define.c ---- */
 struct ei_binder;

@@ -500,8 +500,8 @@ static struct loaded *keep(struct ei_binder *b, char *key, struct ei_table_facts
     struct loaded *t = &b->tables[b->count++];
     *t = (struct loaded){.key = key, .facts = facts};
     for (size_t i = 0; i < facts->input->n_columns; i++)
-        ei_schema_add(&t->relation.schema, facts->input->columns[i]->name,
-                      facts->input->columns[i]->type);
+        ei_plan_schema_add(&t->relation.schema, facts->input->columns[i]->name,
+                           facts->input->columns[i]->type);
     t->relation.label = facts->label;
     t->relation.input = facts->input;
     t->relation.splits = facts->splits;

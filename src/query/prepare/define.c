@@ -226,7 +226,7 @@ static void take_columns(const struct ei_plan_schema *query, struct ei_plan_sche
     for (size_t i = 0; i < query->count; i++) {
         const char *name = strstr(plain.items[i], " AS ") + 4;
         char *bare = ei_sql_name(&name);
-        ei_schema_add(out, bare == NULL ? "" : bare, query->columns[i].type);
+        ei_plan_schema_add(out, bare == NULL ? "" : bare, query->columns[i].type);
         free(bare);
     }
     ei_projection_release(&plain);
@@ -433,7 +433,7 @@ static int show_stats(const struct ei_prepare_input *in, struct ei_binder *b,
     struct json_object *stats = json_tokener_parse(there->stats), *distinct = NULL;
     (void)json_object_object_get_ex(stats, "distinct", &distinct);
     for (size_t i = 0; rc == 0 && i < EI_ARRAY_LEN(COLUMNS); i++)
-        ei_schema_add(&out->rows.schema, COLUMNS[i][0], COLUMNS[i][1]);
+        ei_plan_schema_add(&out->rows.schema, COLUMNS[i][0], COLUMNS[i][1]);
     for (size_t i = 0; rc == 0 && i < columns.count; i++) {
         ei_local_cell(&out->rows, columns.columns[i].name);
         ei_local_cell(&out->rows, columns.columns[i].type);

@@ -99,7 +99,7 @@ int ei_describe(const struct ei_prepare_input *in, duckdb_connection c, const ch
         struct ei_buf text = {0};
         ei_duck_type_print(types[i], &text);
         char *plain = plain_name(name == NULL ? "" : name);
-        ei_schema_add(out, plain, text.data == NULL ? "" : text.data);
+        ei_plan_schema_add(out, plain, text.data == NULL ? "" : text.data);
         free(plain);
         integers = integers || duckdb_get_type_id(types[i]) == DUCKDB_TYPE_INTEGER;
         ei_buf_release(&text);

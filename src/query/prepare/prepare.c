@@ -46,10 +46,10 @@ void ei_local_rows_release(struct ei_local_rows *r) {
 
 void ei_catalog_rows(const Eider__V1__CatalogListReply *catalog, struct ei_local_rows *out) {
     static const char *const KINDS[] = {"external", "managed", "view"};
-    ei_schema_add(&out->schema, "name", "VARCHAR");
-    ei_schema_add(&out->schema, "from", "VARCHAR");
-    ei_schema_add(&out->schema, "kind", "VARCHAR");
-    ei_schema_add(&out->schema, "cached", "BOOLEAN");
+    ei_plan_schema_add(&out->schema, "name", "VARCHAR");
+    ei_plan_schema_add(&out->schema, "from", "VARCHAR");
+    ei_plan_schema_add(&out->schema, "kind", "VARCHAR");
+    ei_plan_schema_add(&out->schema, "cached", "BOOLEAN");
     for (size_t i = 0; catalog != NULL && i < catalog->n_entries; i++) {
         const Eider__V1__CatalogEntry *entry = catalog->entries[i];
         ei_local_cell(out, entry->name);
@@ -84,7 +84,7 @@ static int describe_statement(const struct ei_prepare_input *in, struct ei_binde
     static const char *const COLUMNS[] = {"column_name", "column_type", "null",
                                           "key",         "default",     "extra"};
     for (size_t i = 0; i < EI_ARRAY_LEN(COLUMNS); i++)
-        ei_schema_add(&out->rows.schema, COLUMNS[i], "VARCHAR");
+        ei_plan_schema_add(&out->rows.schema, COLUMNS[i], "VARCHAR");
     for (size_t i = 0; i < schema.count; i++) {
         ei_local_cell(&out->rows, schema.columns[i].name);
         ei_local_cell(&out->rows, schema.columns[i].type);
@@ -98,7 +98,7 @@ static int describe_statement(const struct ei_prepare_input *in, struct ei_binde
 
 static void explain_rows(const char *plan_text, struct ei_prepared *out) {
     out->has_rows = true;
-    ei_schema_add(&out->rows.schema, "plan", "VARCHAR");
+    ei_plan_schema_add(&out->rows.schema, "plan", "VARCHAR");
     const char *p = plan_text;
     while (*p != '\0') {
         size_t n = strcspn(p, "\n");
@@ -258,7 +258,7 @@ static int plan_anew(struct ei_binder *b, struct parsed *p, bool of_now,
     Eider__V1__StageSpec *last = (*spec)->stages[(*spec)->n_stages - 1];
     for (size_t i = 0; i < last->n_columns; i++) {
         if (!binds)
-            ei_schema_add(schema, last->columns[i]->name, last->columns[i]->type);
+            ei_plan_schema_add(schema, last->columns[i]->name, last->columns[i]->type);
         else if (i < schema->count) /* the planner's text has names of its own in subqueries */
             replace(&last->columns[i]->name, schema->columns[i].name);
     }

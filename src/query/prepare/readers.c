@@ -120,7 +120,7 @@ bool ei_binder_names(struct ei_binder *b, const char *sql, struct ei_plan_schema
     idx_t n = ok ? duckdb_prepared_statement_column_count(statement) : 0;
     for (idx_t i = 0; i < n; i++) {
         const char *name = duckdb_prepared_statement_column_name(statement, i);
-        ei_schema_add(out, name == NULL ? "" : name, "");
+        ei_plan_schema_add(out, name == NULL ? "" : name, "");
         duckdb_free((void *)(uintptr_t)name);
     }
     duckdb_destroy_prepare(&statement);

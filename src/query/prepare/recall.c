@@ -22,11 +22,6 @@ void ei_remember_text(struct ei_memo *memo, const char *kind, const char *text,
     ei_buf_release(&question);
 }
 
-void ei_schema_add(struct ei_plan_schema *s, const char *name, const char *type) {
-    s->columns = ei_realloc(s->columns, (s->count + 1) * sizeof *s->columns);
-    s->columns[s->count++] = (struct ei_plan_column){ei_strdup(name), ei_strdup(type)};
-}
-
 /* A schema is kept as texts that each end with a NUL. */
 bool ei_recall_schema(struct ei_memo *memo, const char *question, struct ei_plan_schema *out) {
     struct ei_buf b = {0};
@@ -34,7 +29,7 @@ bool ei_recall_schema(struct ei_memo *memo, const char *question, struct ei_plan
     *out = (struct ei_plan_schema){0};
     for (const char *name = b.data; found && name < b.data + b.len;) {
         const char *type = name + strlen(name) + 1;
-        ei_schema_add(out, name, type);
+        ei_plan_schema_add(out, name, type);
         name = type + strlen(type) + 1;
     }
     ei_buf_release(&b);

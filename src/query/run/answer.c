@@ -110,7 +110,7 @@ void ei_answer_local_rows(struct ei_query *q) {
 void ei_answer_count(struct ei_query *q, uint64_t rows) {
     struct ei_local_rows *r = &q->prepared.rows;
     char *count = ei_asprintf("%llu", (unsigned long long)rows);
-    ei_schema_add(&r->schema, "Count", "BIGINT");
+    ei_plan_schema_add(&r->schema, "Count", "BIGINT");
     ei_local_cell(r, count);
     free(count);
     ei_plan_schema_release(&q->schema);

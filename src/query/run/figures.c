@@ -128,7 +128,7 @@ static const Eider__V1__StageProgress *stage_of(const Eider__V1__JobUpdate *u, u
 
 void ei_figures_rows(const char *plan, const Eider__V1__JobUpdate *u, const struct ei_figures *f,
                      struct ei_local_rows *out) {
-    ei_schema_add(&out->schema, "plan", "VARCHAR");
+    ei_plan_schema_add(&out->schema, "plan", "VARCHAR");
     put_totals(out, u, f);
     for (const char *p = plan; *p != '\0';) {
         size_t n = strcspn(p, "\n");

@@ -377,7 +377,7 @@ static void take_result_schema(struct ei_query *q) {
     const Eider__V1__StageSpec *last = spec->stages[spec->n_stages - 1];
     q->result_stage = (uint32_t)spec->n_stages - 1;
     for (size_t i = 0; i < last->n_columns; i++)
-        ei_schema_add(&q->schema, last->columns[i]->name, last->columns[i]->type);
+        ei_plan_schema_add(&q->schema, last->columns[i]->name, last->columns[i]->type);
 }
 
 /* NULL: it is a job that needs nobody. */
@@ -545,7 +545,7 @@ static void take_result(struct ei_query *q, const Eider__V1__GetResultReply *rep
     }
     q->result_stage = reply->stage;
     for (size_t i = 0; i < reply->n_columns; i++)
-        ei_schema_add(&q->schema, reply->columns[i]->name, reply->columns[i]->type);
+        ei_plan_schema_add(&q->schema, reply->columns[i]->name, reply->columns[i]->type);
     ei_answer_warnings(q, reply->warnings, reply->n_warnings);
     update.n_results = reply->n_results;
     update.results = reply->results;

@@ -132,7 +132,7 @@ static void on_rights(void *data, const ProtobufCMessage *body, const struct ei_
         ei_answer_nothing(q);
     } else {
         for (size_t i = 0; i < EI_ARRAY_LEN(columns); i++)
-            ei_schema_add(&rows->schema, columns[i], "VARCHAR");
+            ei_plan_schema_add(&rows->schema, columns[i], "VARCHAR");
         for (size_t i = 0; i < reply->n_cells; i++)
             ei_local_cell(rows, reply->cells[i]);
         ei_answer_local_rows(q);

@@ -123,7 +123,7 @@ void ei_commit_restore(const struct ei_query_host *h, const Eider__V1__FileCommi
     out->if_not_exists = m->table->if_not_exists;
     out->expected_revision = m->table->expected_revision;
     for (size_t i = 0; i < m->n_columns; i++)
-        ei_schema_add(&t->columns, m->columns[i]->name, m->columns[i]->type);
+        ei_plan_schema_add(&t->columns, m->columns[i]->name, m->columns[i]->type);
     if (m->base_list[0] != '\0')
         t->base = ei_strdup(m->base_list);
     t->host = h;

@@ -42,7 +42,7 @@ void ei_projection_plain(const struct ei_plan_schema *query, struct ei_projectio
             free(name);
             name = ei_asprintf("%s_%u", query->columns[i].name, n);
         }
-        ei_schema_add(&names, name, "");
+        ei_plan_schema_add(&names, name, "");
         struct ei_buf item = {0};
         ei_buf_printf(&item, "c%zu AS ", i);
         ei_buf_sql_ident(&item, name);
@@ -159,7 +159,7 @@ static int check(struct ei_binder *b, const struct ei_write *w, const struct ei_
         w->token);
     for (size_t i = 0; i < query->count; i++) {
         char *name = ei_asprintf("c%zu", i);
-        ei_schema_add(&numbered, name, query->columns[i].type);
+        ei_plan_schema_add(&numbered, name, query->columns[i].type);
         free(name);
     }
     int rc = ei_binder_stand_in(b, "eider_rows", &numbered, e);

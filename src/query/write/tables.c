@@ -39,7 +39,7 @@ static int read_columns(struct ei_manifest *m) {
         const char *type = text_of(json_object_array_get_idx(list, i), "type");
         if (name == NULL || type == NULL)
             return -1;
-        ei_schema_add(&m->columns, name, type);
+        ei_plan_schema_add(&m->columns, name, type);
     }
     m->files = json_object_object_get(m->json, "files");
     return json_object_is_type(m->files, json_type_array) ? 0 : -1;
