@@ -382,7 +382,7 @@ uint64_t ei_consensus_applied(const struct ei_consensus *c) {
 }
 
 int ei_consensus_has_room(struct ei_consensus *c, struct ei_error *e) {
-    return !ei_consensus_leading(c) || !ei_consensus_disk_low(c)
+    return !ei_consensus_leading(c) || !ei_consensus_disk_low(c) || ei_disk_bridges(c)
                ? 0
                : ei_fail(e, EI_NO_SPACE,
                          "the master's disk is full (%s): it takes no changes until %u MB are free",

@@ -175,9 +175,22 @@ int ei_disk_init(struct ei_consensus *c, struct ei_error *e) {
 
 /* ---- the watch ---- */
 
+#define BRIDGE_US INT64_C(3000000)
+#define BRIDGE_FREE_MIN (2 * (int64_t)EI_CONSENSUS_SEGMENT_BYTES)
+
 void ei_disk_measure(struct ei_consensus *c) {
     int64_t free_bytes = ei_disk_free_bytes(c->dir);
     c->disk_low = free_bytes >= 0 && free_bytes < EI_CONSENSUS_FREE_MIN;
+    c->disk_out = c->disk_low && free_bytes < BRIDGE_FREE_MIN;
+    if (!c->disk_low || !ei_consensus_elected(c))
+        c->low_since_us = 0;
+    else if (c->low_since_us == 0)
+        c->low_since_us = ei_now_us();
+}
+
+/* Finding a voter with room and handing over takes a moment, in which no command should fail. */
+bool ei_disk_bridges(const struct ei_consensus *c) {
+    return !c->disk_out && !ei_consensus_alone(c) && ei_now_us() - c->low_since_us < BRIDGE_US;
 }
 
 void ei_disk_tick(struct ei_consensus *c) {

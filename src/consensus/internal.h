@@ -155,7 +155,8 @@ struct ei_consensus {
     uv_timer_t timer;
     int handles;
     /* disk */
-    bool disk_low;
+    bool disk_low, disk_out; /* less than EI_CONSENSUS_FREE_MIN is free; hardly anything */
+    int64_t low_since_us;    /* of leading with disk_low; 0 = it does not */
     uint64_t room_at;        /* id of a voter with room on its disk; 0 = none */
     int64_t append_since_us; /* 0 = nothing is being written */
     size_t appends;
@@ -185,7 +186,8 @@ void ei_log_abandon(struct ei_consensus *c); /* what was not handed to raft yet 
 /* disk.c: c->io over raft_uv */
 int ei_disk_init(struct ei_consensus *c, struct ei_error *e);
 void ei_disk_tick(struct ei_consensus *c);
-void ei_disk_measure(struct ei_consensus *c); /* sets disk_low */
+void ei_disk_measure(struct ei_consensus *c);       /* sets disk_low */
+bool ei_disk_bridges(const struct ei_consensus *c); /* the rest of the disk may be used for now */
 void ei_disk_fire_sent(struct ei_consensus *c);
 const char *ei_consensus_place(const char *address); /* without the name */
 bool ei_consensus_elected(const struct ei_consensus *c);

@@ -160,6 +160,7 @@ def test_full_disks():
             with open(fill, "wb") as f:
                 f.write(bytes(free.f_bavail * free.f_frsize - (8 << 20)))
             wait_until(lambda: cluster.cli("master", "list").stdout.count("disk full") == 3, 20, "all disks are full")
+            wait_until(lambda: cluster.cli("kv", "put", "/a", "b").returncode == 1, 20, "nobody has taken over")
             for command in (("user", "set", "ada", "--weight", "2"), ("kv", "put", "/a", "b"), ("submit", "--", "true"),
                             ("sql", "SELECT 1"), ("lock", "a", "--", "true"), ("run", "--", "true")):
                 done = cluster.cli(*command, timeout=60)

@@ -307,6 +307,9 @@ def test_full_disk():
             room = os.statvfs(disk)
             with open(filler, "wb") as f:
                 os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_frsize - (8 << 20))
+            for number in range(60):  # nothing fails while it looks for one with room
+                done = cluster.cli("kv", "put", "/a", str(number))
+                assert done.returncode == 0, done.stderr
             wait_until(lambda: leader(cluster)[0] != "master", 30, "another master leads")
             assert cluster.cli("user", "set", "ada", "--weight", "7").returncode == 0
             wait_until(lambda: [m["state"] for m in masters(cluster) if m["name"] == "master"] == ["disk full"], 30,
