@@ -122,9 +122,9 @@ class Judge:
             self.enough.set()
             self.killer.join()
             print(f"  {self.killed} processes killed", flush=True)
-        elif kind is None:
-            self.cluster.wait_no_task_files()
-            assert sorted(self.cluster.recorded_pids()) == self.processes, "a process has died meanwhile"
+        if kind is None:
+            self.cluster.wait_no_task_files()  # a worker that was killed last tidies up when it is back
+            assert self.kills > 0 or sorted(self.cluster.recorded_pids()) == self.processes, "a process has died meanwhile"
         self.cluster.__exit__(kind, value, trace)
 
 
