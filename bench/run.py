@@ -228,6 +228,7 @@ def main():
     parser.add_argument("--log-mb", type=int, default=1000)
     parser.add_argument("--sort-gb", type=float, default=4, help="to be sorted by MapReduce")
     parser.add_argument("--no-duckdb", action="store_true", help="growth: in half the time, and answers are not compared")
+    parser.add_argument("--peers", default="spark,sail,polars", help="peers: which of them")
     parser.add_argument("--large-only", action="store_true", help="peers: TPC-H at --scale, and no other suite")
     parser.add_argument("--scale", type=float, default=10, help="of TPC-H")
     parser.add_argument("--tpch-data", default="", help="a directory that keeps the data of TPC-H")

@@ -122,7 +122,7 @@ def peers(report: Any, options: Any) -> None:
         with contextlib.ExitStack() as stack:
             asks = {"DuckDB": stack.enter_context(systems.duckdb(suite)),
                     "Eider": stack.enter_context(systems.eider(suite))}
-            for kind in ("spark", "sail", "polars"):
+            for kind in options.peers.split(","):
                 if python := systems.python_of(kind):
                     asks[kind] = stack.enter_context(systems.peer(suite, python, kind))
             times = contest(suite.queries, asks, min(options.runs, 3))

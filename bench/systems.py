@@ -77,13 +77,28 @@ def python_of(environment: str) -> Optional[str]:
 
 @contextlib.contextmanager
 def peer(suite: Suite, python: str, kind: str) -> Iterator[Ask]:
-    """peers/serve.py, in the Python that has its packages."""
-    def ask(sql: str) -> tuple[float, Optional[Rows]]:
+    """peers/serve.py, in the Python that has its packages. One that dies has no answer, and starts again."""
+    def start() -> None:
+        processes.append(stack.enter_context(subprocess.Popen(
+            [python, os.path.join(PEERS, "serve.py"), kind, json.dumps(suite.tables)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)))
+        if not answer("SELECT 1"):  # then it has started, and takes no time from the others
+            sys.exit(f"bench: {kind} does not start")
+
+    def answer(sql: str) -> str:
+        process = processes[-1]
         assert process.stdin and process.stdout
         print(json.dumps(sql), file=process.stdin, flush=True)
-        took, rows = json.loads(process.stdout.readline())
+        return process.stdout.readline()
+
+    def ask(sql: str) -> tuple[float, Optional[Rows]]:
+        line = answer(sql)
+        if not line:
+            print(f"  {kind}: {sql[:50]!r}: it ends with {processes[-1].wait()}", file=sys.stderr)
+            start()
+        took, rows = json.loads(line or "[0, null]")
         return took, None if rows is None else [tuple(row) for row in rows]
-    with subprocess.Popen([python, os.path.join(PEERS, "serve.py"), kind, json.dumps(suite.tables)],
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        ask("SELECT 1")  # it has started, and takes no time from the others
+    processes: list[subprocess.Popen[str]] = []
+    with contextlib.ExitStack() as stack:
+        start()
         yield ask

@@ -3,6 +3,7 @@
 usage: serve.py spark|sail|polars|duckdb|sc://ADDRESS TABLES_AS_JSON"""
 import json
 import os
+import signal
 import sys
 import tempfile
 import time
@@ -10,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable
 
 Run = Callable[[str], Any]
+PATIENCE_S = 600  # then it ends: a join of every row with every other would take days
 
 
 def session_of(kind: str) -> Any:
@@ -77,6 +79,7 @@ def main() -> None:
         os.chdir(home)
         run = polars(tables) if kind == "polars" else duckdb(tables) if kind == "duckdb" else spark(kind, tables)
         for line in sys.stdin:
+            signal.alarm(PATIENCE_S)
             begin = time.perf_counter()
             try:
                 rows = run(json.loads(line))
@@ -84,6 +87,7 @@ def main() -> None:
                 print(f"  {kind}: {line[:50]}: {str(error)[:200]!r}", file=sys.stderr)
                 rows = None
             took = time.perf_counter() - begin
+            signal.alarm(0)
             texts = rows and [[None if cell is None else str(cell) for cell in row] for row in rows]
             print(json.dumps([took, texts]), file=answers, flush=True)
 
