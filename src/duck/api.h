@@ -14,6 +14,7 @@
 #define EI_DUCK_FUNCTIONS(X)                                                                       \
     X(duckdb_add_replacement_scan)                                                                 \
     X(duckdb_create_uint64)                                                                        \
+    X(duckdb_create_varchar)                                                                       \
     X(duckdb_open_ext)                                                                             \
     X(duckdb_close)                                                                                \
     X(duckdb_connect)                                                                              \

@@ -45,6 +45,7 @@ duck_lib = static_library('ei_duck',
   'texts.c',
   'types.c',
   'vectors.c',
+  'views.c',
   # gcc's -O2 leaves loops of unknown length scalar: unpacking columns takes three times as long.
   c_args: cc.get_supported_arguments('-fvect-cost-model=dynamic', '-funswitch-loops'),
   include_directories: [inc, duckdb_inc],

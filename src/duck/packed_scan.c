@@ -5,6 +5,7 @@
 #include "duck/errors.h"
 #include "duck/handles.h"
 #include "duck/types.h"
+#include "duck/views.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -95,14 +96,11 @@ int ei_packed_table_bind(duckdb_connection c, struct ei_packed_table *t, struct 
         return -1;
     ei_layout_release(&layout);
     t->handle = ei_handle_add(EI_HANDLE_PACKED, t);
-    struct ei_buf sql = {0};
-    ei_buf_puts(&sql, "CREATE OR REPLACE TEMP VIEW ");
-    ei_buf_sql_ident(&sql, in->name);
-    ei_buf_printf(
-        &sql, " AS SELECT * EXCLUDE (\"eider no column\") FROM eider_packed(%" PRIu64 "::UBIGINT)",
-        t->handle);
-    rc = ei_duck_run(c, sql.data, e);
-    ei_buf_release(&sql);
+    char *select = ei_asprintf("SELECT * EXCLUDE (\"eider no column\") FROM eider_packed(%" PRIu64
+                               "::UBIGINT)",
+                               t->handle);
+    rc = ei_view_define(c, in->name, select, e);
+    free(select);
     return rc;
 }
 

@@ -9,6 +9,7 @@
 #include "duck/scalar.h"
 #include "duck/types.h"
 #include "duck/vectors.h"
+#include "duck/views.h"
 #include "os/mapped.h"
 #include "wire/messages.h"
 
@@ -468,21 +469,25 @@ void ei_duck_source_call(const struct ei_duck_source *s, struct ei_buf *sql) {
     ei_buf_printf(sql, "eider_exchange(%" PRIu64 "::UBIGINT)", s->handle);
 }
 
+static int create_table(const struct ei_duck_source *s, struct ei_error *e) {
+    struct ei_buf sql = {0};
+    ei_buf_puts(&sql, "CREATE OR REPLACE TEMP TABLE ");
+    put_table_name(s, &sql);
+    ei_buf_puts(&sql, " AS SELECT * FROM ");
+    ei_duck_source_call(s, &sql);
+    int status = ei_duck_run(s->connection, sql.data, e);
+    ei_buf_release(&sql);
+    return status;
+}
+
 static int create_view(struct ei_duck_source *s, const struct ei_duck_column *columns,
                        const struct ei_bind_options *o, struct ei_error *e) {
     bool whole = o->whole;
     struct ei_buf sql = {0};
     s->is_table = whole && s->rows <= SMALL_ROWS && unit_bytes(s) <= SMALL_BYTES;
-    if (s->is_table) {
-        ei_buf_puts(&sql, "CREATE OR REPLACE TEMP TABLE ");
-        put_table_name(s, &sql);
-        ei_buf_puts(&sql, " AS SELECT * FROM ");
-        ei_duck_source_call(s, &sql);
-        ei_buf_puts(&sql, "; ");
-    }
-    ei_buf_puts(&sql, "CREATE OR REPLACE TEMP VIEW ");
-    ei_buf_sql_ident(&sql, s->name);
-    ei_buf_puts(&sql, " AS SELECT *");
+    if (s->is_table && create_table(s, e) != 0)
+        return -1;
+    ei_buf_puts(&sql, "SELECT *");
     put_typeless(s, columns, &sql);
     ei_buf_puts(&sql, " FROM ");
     if (s->is_table)
@@ -497,7 +502,7 @@ static int create_view(struct ei_duck_source *s, const struct ei_duck_column *co
     } else if (o->slices > 0) {
         put_slice(s, o, &sql);
     }
-    int status = ei_duck_run(s->connection, sql.data, e);
+    int status = ei_view_define(s->connection, s->name, sql.data, e);
     ei_buf_release(&sql);
     return status;
 }

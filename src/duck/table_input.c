@@ -14,6 +14,7 @@
 #include "duck/errors.h"
 #include "duck/slice.h"
 #include "duck/text_scan.h"
+#include "duck/views.h"
 #include "os/mapped.h"
 #include "os/os.h"
 #include "text/bits.h"
@@ -44,7 +45,7 @@ struct ei_duck_table {
 };
 
 int ei_duck_register_sources(duckdb_connection c, struct ei_error *e) {
-    /* A task binds its view and then its query, and the next task reads the same file. */
+    /* The next task reads the same file. */
     if (ei_duck_run(c, "SET GLOBAL parquet_metadata_cache = true", e) != 0)
         return -1;
     return ei_text_scan_register(c, e);
@@ -279,9 +280,6 @@ int ei_duck_bind_table(duckdb_connection c, const Eider__V1__TableInput *in,
         return -1;
     }
     struct text x = {0};
-    ei_buf_puts(&x.sql, "CREATE OR REPLACE TEMP VIEW ");
-    ei_buf_sql_ident(&x.sql, in->name);
-    ei_buf_puts(&x.sql, " AS ");
     int rc = input_text(&x, in, t, e);
     if (rc == 0 && x.parts == 0) { /* a split without slices */
         ei_buf_puts(&x.sql, "SELECT ");
@@ -293,7 +291,9 @@ int ei_duck_bind_table(duckdb_connection c, const Eider__V1__TableInput *in,
         ei_buf_puts(&x.sql, " WHERE false");
     }
     if (rc == 0)
-        rc = ei_duck_run(c, x.sql.data, e);
+        rc = in->kind == EIDER__V1__SOURCE_KIND__SOURCE_SQL
+                 ? ei_view_create(c, in->name, x.sql.data, e)
+                 : ei_view_define(c, in->name, x.sql.data, e);
     ei_buf_release(&x.sql);
     if (rc != 0) {
         ei_duck_table_explain(t, e);

@@ -14,6 +14,7 @@
 #include "duck/errors.h"
 #include "duck/facts.h"
 #include "duck/table_input.h"
+#include "duck/views.h"
 #include "executor/internal.h"
 #include "os/os.h"
 
@@ -204,12 +205,10 @@ static struct slice *take(struct cache *c, duckdb_connection connection,
 static int make_view(duckdb_connection connection, const char *name, const struct cache_lease *l) {
     struct ei_error ignored;
     struct ei_buf sql = {0};
-    ei_buf_puts(&sql, "CREATE OR REPLACE TEMP VIEW ");
-    ei_buf_sql_ident(&sql, name);
     for (size_t i = 0; i < l->count; i++)
-        ei_buf_printf(&sql, "%s FROM eider_cache.%s", i == 0 ? " AS" : " UNION ALL",
+        ei_buf_printf(&sql, "%sFROM eider_cache.%s", i == 0 ? "" : " UNION ALL ",
                       l->slices[i]->name);
-    int rc = ei_duck_run(connection, sql.data, &ignored);
+    int rc = ei_view_define(connection, name, sql.data, &ignored);
     ei_buf_release(&sql);
     return rc;
 }

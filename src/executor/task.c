@@ -6,6 +6,7 @@
 #include "duck/sink.h"
 #include "duck/source.h"
 #include "duck/table_input.h"
+#include "duck/views.h"
 #include "executor/internal.h"
 #include "os/os.h"
 
@@ -441,7 +442,10 @@ static int open_database(uint64_t memory_bytes, const char *spill_directory, boo
         .registration_count = EI_ARRAY_LEN(registrations),
         .two_threads = two_threads,
     };
-    return ei_duck_engine_open(&o, out, e);
+    if (ei_duck_engine_open(&o, out, e) != 0)
+        return -1;
+    ei_views_register(*out);
+    return 0;
 }
 
 /* DuckDB 1.5 runs an ASOF RIGHT or FULL JOIN in steps. Where the left side has no row (of a key, at
@@ -474,6 +478,7 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     if (connect_task(t, e) != 0)
         return -1;
     set_connection(t->run, t->connection);
+    ei_views_begin(t->connection);
     int rc = bind_inputs(t, e);
     uint64_t cpu_us = thread_cpu_us();
     if (rc == 0 && stopped(t, e)) {
@@ -495,6 +500,7 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     set_connection(t->run, NULL);
     count_inputs(t);
     close_inputs(t, rc == 0 ? thread_cpu_us() - cpu_us : 0);
+    ei_views_end();
     duckdb_disconnect(&t->connection);
     ei_duck_engine_close(t->own);
     return rc;
