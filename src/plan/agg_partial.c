@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEW_COUNTS 50000 /* one task sums them in a few milliseconds */
-
 struct filling {
     struct ei_plan_ctx *ctx;
     const struct ei_plan_template *t;
@@ -76,42 +74,50 @@ int ei_plan_instantiate(struct ei_plan_ctx *ctx, const char *sql, const struct e
     return EI_PLAN_OK;
 }
 
-/* The partial columns of aggregate i, and what it becomes behind the exchange. Their names have its
- * number, so only the keys at the head of the list can have them, too. */
-static int add_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, size_t i,
-                         struct ei_plan_template *t, struct json_object *list, size_t keys) {
-    struct json_object *aggregate = ei_tree_at(a->aggregates, i), *item;
-    const struct ei_plan_agg_rule *rule = a->rules[i];
-    struct ei_plan_template final = {.table = ei_plan_next_input(ctx)};
-    const char *name = ei_tree_str(aggregate, "function_name");
-    for (size_t k = 0; k < EI_ARRAY_LEN(rule->partials) && rule->partials[k] != NULL; k++) {
-        int status = ei_plan_instantiate(ctx, rule->partials[k], t, &item);
+/* Their names have the aggregate's number, so only the keys at the head of the list can have them,
+ * too. */
+int ei_plan_add_partials(struct ei_plan_ctx *ctx, const struct ei_plan_agg *a, size_t i,
+                         const char *const *partials, const struct ei_plan_template *t,
+                         struct json_object *list, size_t keys, struct ei_plan_template *sent) {
+    const char *name = ei_tree_str(ei_tree_at(a->aggregates, i), "function_name");
+    *sent = (struct ei_plan_template){.table = ei_plan_next_input(ctx)};
+    for (size_t k = 0; k < EI_ARRAY_LEN(sent->columns) && partials[k] != NULL; k++) {
+        struct json_object *item;
+        int status = ei_plan_instantiate(ctx, partials[k], t, &item);
         if (status != EI_PLAN_OK)
             return status;
         char *column = ei_asprintf("%s_%zu%s", name, i + 1, k == 0 ? "" : k == 1 ? "b" : "c");
-        final.columns[k] = ei_plan_add_beside(ctx, list, keys, item, column);
+        sent->columns[k] = ei_plan_add_beside(ctx, list, keys, item, column);
         free(column);
     }
-    const char *sql = ei_plan_agg_final(ctx, rule, a->types->columns[i].type);
-    int status = ei_plan_instantiate(ctx, sql, &final, &item);
-    if (status != EI_PLAN_OK)
-        return status;
-    json_object_array_add(a->map.from, json_object_get(aggregate));
-    json_object_array_add(a->map.to, item);
     return EI_PLAN_OK;
 }
 
-static struct ei_plan_template template_of(struct json_object *aggregate) {
+int ei_plan_add_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, size_t i,
+                          const char *const *partials, const struct ei_plan_template *t,
+                          struct json_object *list, size_t keys) {
+    struct ei_plan_template sent;
+    struct json_object *final;
+    const char *sql = ei_plan_agg_final(ctx, a->rules[i], a->types->columns[i].type);
+    int status = ei_plan_add_partials(ctx, a, i, partials, t, list, keys, &sent);
+    if (status == EI_PLAN_OK)
+        status = ei_plan_instantiate(ctx, sql, &sent, &final);
+    if (status != EI_PLAN_OK)
+        return status;
+    json_object_array_add(a->map.from, json_object_get(ei_tree_at(a->aggregates, i)));
+    json_object_array_add(a->map.to, final);
+    return EI_PLAN_OK;
+}
+
+struct ei_plan_template ei_plan_template_of(struct json_object *aggregate) {
     struct json_object *children = ei_tree_get(aggregate, "children");
     return (struct ei_plan_template){.x = ei_tree_at(children, 0),
                                      .y = ei_tree_at(children, 1),
                                      .filter = ei_tree_get(aggregate, "filter")};
 }
 
-/* Group columns first; they are what the exchange is keyed by. `values`: what stands for each here.
- */
-static void add_groups(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, struct json_object *values,
-                       struct json_object *list) {
+void ei_plan_add_groups(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, struct json_object *values,
+                        struct json_object *list) {
     const char *input = ei_plan_next_input(ctx);
     for (size_t i = 0; i < ei_tree_len(a->groups); i++) {
         struct json_object *group = ei_tree_at(a->groups, i);
@@ -159,9 +165,9 @@ static void keep_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct
     }
 }
 
-/* Of all tasks. Few go to one task, which can order them, too: that spares a stage. */
-static uint64_t partial_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
-                             struct json_object *list, size_t keys) {
+/* Few go to one task, which can order them, too: that spares a stage. */
+uint64_t ei_plan_partial_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                              struct json_object *list, size_t keys) {
     uint64_t guess = b->base.rows / 8 + 1;
     double most =
         ei_plan_groups_of(ctx, &b->scope, list, keys) * EI_SPLITS_A_SLOT * ctx->env->slots;
@@ -172,14 +178,14 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                               struct ei_plan_agg *a, struct ei_plan_frag *out) {
     struct json_object *list = json_object_new_array();
     struct json_object *node = ei_plan_own(ctx, ei_plan_block_select(b, list));
-    add_groups(ctx, a, a->groups, list);
+    ei_plan_add_groups(ctx, a, a->groups, list);
     keep_values(ctx, b, a, list);
     size_t keys = ei_tree_len(list);
     int status = EI_PLAN_OK;
     for (size_t i = 0; i < ei_tree_len(a->aggregates) && status == EI_PLAN_OK; i++) {
-        struct ei_plan_template t = template_of(ei_tree_at(a->aggregates, i));
+        struct ei_plan_template t = ei_plan_template_of(ei_tree_at(a->aggregates, i));
         if (!ei_plan_agg_counts_once(ei_tree_at(a->aggregates, i)))
-            status = add_aggregate(ctx, a, i, &t, list, keys);
+            status = ei_plan_add_aggregate(ctx, a, i, a->rules[i]->partials, &t, list, keys);
     }
     if (status != EI_PLAN_OK)
         return status;
@@ -192,7 +198,7 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
     first.what = ei_asprintf("%s, partial aggregate", b->base.what);
     first.tree = node;
     first.again = true;
-    first.rows = keys == 0 ? 1 : partial_rows(ctx, b, list, keys);
+    first.rows = keys == 0 ? 1 : ei_plan_partial_rows(ctx, b, list, keys);
     const char *input = NULL;
     status = ei_plan_aggregate_send(ctx, b, a, &first, out, &input);
     if (status == EI_PLAN_OK) {
@@ -200,96 +206,5 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
         ei_plan_sums_beside(ctx, b, a, keys);
     }
     ei_plan_frag_release(&first);
-    return status != EI_PLAN_OK ? status : ei_plan_aggregate_finish(ctx, b, a, input, out);
-}
-
-/* The counts of all partitions; 0: nobody knows. */
-static uint64_t counted_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
-                             const struct ei_plan_agg *a) {
-    double groups = ei_plan_groups_of(ctx, &b->scope, a->groups, ei_tree_len(a->groups));
-    return (uint64_t)(EI_MIN(groups, (double)b->base.rows) * ei_plan_partitions(ctx, b->base.rows));
-}
-
-/* Sent by few groups, most rows would go to a few tasks. */
-static bool are_few(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
-                    const struct ei_plan_agg *a) {
-    uint64_t rows = counted_rows(ctx, b, a);
-    return rows > 0 && rows <= FEW_COUNTS && ei_plan_partitions(ctx, b->base.rows) > 1;
-}
-
-bool ei_plan_aggregate_is_one_distinct(const struct ei_plan_ctx *ctx, struct ei_plan_block *b,
-                                       struct ei_plan_agg *a) {
-    if (a->sets || ei_tree_len(a->aggregates) == 0 ||
-        (ei_tree_len(a->groups) > 0 && !are_few(ctx, b, a)))
-        return false;
-    struct json_object *first =
-        ei_tree_at(ei_tree_get(ei_tree_at(a->aggregates, 0), "children"), 0);
-    for (size_t i = 0; i < ei_tree_len(a->aggregates); i++) {
-        struct json_object *aggregate = ei_tree_at(a->aggregates, i);
-        struct json_object *orders = ei_tree_get(ei_tree_get(aggregate, "order_bys"), "orders");
-        if (a->rules[i] == NULL || a->rules[i]->arguments != 1 || ei_tree_len(orders) > 0 ||
-            !ei_tree_flag(aggregate, "distinct") || ei_tree_get(aggregate, "filter") != NULL ||
-            !ei_plan_scope_same(&b->scope, first,
-                                ei_tree_at(ei_tree_get(aggregate, "children"), 0)))
-            return false;
-    }
-    return ei_plan_hashable(a->types->columns[0].type);
-}
-
-/* The distinct values of each group, sent by value: no value is in two partitions. `sent` gets the
- * columns of the exchange, the value last. */
-static int send_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_agg *a,
-                       uint32_t partitions, struct json_object *sent, const char **input) {
-    struct json_object *list = json_object_new_array();
-    struct ei_plan_frag values;
-    ei_plan_frag_like(&values, &b->base);
-    free(values.what);
-    values.what = ei_asprintf("%s, local distinct", b->base.what);
-    values.tree = ei_plan_own(ctx, ei_plan_block_select(b, list));
-    values.again = true;
-    struct json_object *x = ei_tree_at(ei_tree_get(ei_tree_at(a->aggregates, 0), "children"), 0);
-    uint32_t key = (uint32_t)ei_tree_len(a->groups);
-    for (size_t i = 0; i <= key; i++) {
-        struct json_object *item = i < key ? ei_tree_at(a->groups, i) : x;
-        const char *name =
-            ei_plan_add_item(ctx, list, ei_tree_copy(item), ei_plan_item_name(item, "value"));
-        json_object_array_add(sent, ei_tree_column(ei_plan_next_input(ctx), name));
-    }
-    struct json_object *modifier = ei_tree_modifier("DISTINCT_MODIFIER");
-    ei_tree_set(modifier, "distinct_on_targets", json_object_new_array());
-    json_object_array_add(ei_tree_get(values.tree, "modifiers"), modifier);
-    int status = ei_plan_close(ctx, &values, EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH, &key, 1,
-                               partitions, input);
-    if (status == EI_PLAN_OK)
-        ei_plan_offer_ungrouped(ctx, b, key + 1);
-    ei_plan_frag_release(&values);
-    return status;
-}
-
-int ei_plan_aggregate_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
-                                   struct ei_plan_agg *a, struct ei_plan_frag *out) {
-    uint32_t partitions = ei_plan_partitions(ctx, b->base.rows);
-    struct json_object *sent = ei_plan_own(ctx, json_object_new_array());
-    size_t groups = ei_tree_len(a->groups);
-    const char *input = NULL;
-    int status = send_values(ctx, b, a, partitions, sent, &input);
-    if (status != EI_PLAN_OK)
-        return status;
-    struct ei_plan_frag counts = {.spread = EI_PLAN_HASH,
-                                  .partitions = partitions,
-                                  .rows = groups == 0 ? 1 : counted_rows(ctx, b, a),
-                                  .what = ei_strdup("partial aggregate of distinct values")};
-    counts.tree = ei_plan_own(ctx, ei_tree_select_node());
-    ei_tree_set(counts.tree, "from_table", ei_tree_table(input, input));
-    struct json_object *list = ei_tree_get(counts.tree, "select_list");
-    add_groups(ctx, a, sent, list);
-    ei_plan_group_by_first(counts.tree, groups);
-    for (size_t i = 0; i < ei_tree_len(a->aggregates) && status == EI_PLAN_OK; i++) {
-        struct ei_plan_template t = {.x = ei_tree_at(sent, groups), .distinct = true};
-        status = add_aggregate(ctx, a, i, &t, list, groups);
-    }
-    if (status == EI_PLAN_OK)
-        status = ei_plan_aggregate_send(ctx, b, a, &counts, out, &input);
-    ei_plan_frag_release(&counts);
     return status != EI_PLAN_OK ? status : ei_plan_aggregate_finish(ctx, b, a, input, out);
 }

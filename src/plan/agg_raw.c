@@ -83,13 +83,7 @@ int ei_plan_aggregate_raw(struct ei_plan_ctx *ctx, struct ei_plan_block *b, stru
     ei_plan_frag_like(&first, &b->base);
     first.tree = ei_plan_own(ctx, ei_plan_block_select(b, list));
     first.again = true;
-    for (size_t i = 0; i < ei_tree_len(a->groups); i++) {
-        struct json_object *group = ei_tree_at(a->groups, i);
-        const char *name =
-            ei_plan_add_item(ctx, list, ei_tree_copy(group), ei_plan_item_name(group, "group_key"));
-        json_object_array_add(a->map.from, ei_tree_copy(group));
-        json_object_array_add(a->map.to, ei_tree_column(s.input, name));
-    }
+    ei_plan_add_groups(ctx, a, a->groups, list);
     struct json_object *calls = ei_plan_own(ctx, json_object_new_array());
     for (size_t i = 0; i < ei_tree_len(a->aggregates); i++)
         json_object_array_add(calls, ei_plan_send_arguments(&s, ei_tree_at(a->aggregates, i)));

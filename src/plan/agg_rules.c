@@ -178,6 +178,33 @@ const char *ei_plan_agg_final(struct ei_plan_ctx *ctx, const struct ei_plan_agg_
     return ei_plan_own_string(ctx, sql);
 }
 
+const char *ei_plan_agg_merger(const char *partial) {
+    static const char *const MERGERS[][2] = {{"count(*)", "sum"},
+                                             {"count(x)", "sum"},
+                                             {"count_if(x)", "sum"},
+                                             {"sum(x)", "sum"},
+                                             {"min(x)", "min"},
+                                             {"max(x)", "max"},
+                                             {"any_value(x)", "any_value"},
+                                             {"bool_and(x)", "bool_and"},
+                                             {"bool_or(x)", "bool_or"}};
+    for (size_t i = 0; i < EI_ARRAY_LEN(MERGERS); i++)
+        if (strcmp(MERGERS[i][0], partial) == 0)
+            return MERGERS[i][1];
+    return NULL;
+}
+
+bool ei_plan_agg_merges_twice(const struct ei_plan_agg_rule *rule) {
+    for (size_t k = 0; k < EI_ARRAY_LEN(rule->partials) && rule->partials[k] != NULL; k++)
+        if (ei_plan_agg_merger(rule->partials[k]) == NULL)
+            return false;
+    return true;
+}
+
+bool ei_plan_agg_has_orders(struct json_object *aggregate) {
+    return ei_tree_len(ei_tree_get(ei_tree_get(aggregate, "order_bys"), "orders")) > 0;
+}
+
 bool ei_plan_agg_keeps_lists(const struct ei_plan_agg_rule *rule) {
     return rule->final != NULL && strstr(rule->final, "list(") != NULL;
 }

@@ -2,7 +2,8 @@
  *
  *   partial   every aggregate has a rule: partial results by group, sent by group, merged; also
  *             beside count(DISTINCT x) and the like, by group and x
- *   one       count(DISTINCT x) and the like, of no or few groups: rows sent by x, counted, summed
+ *   one       count(DISTINCT x) and the like, of no or few groups: rows sent by x, counted, summed;
+ *             also beside sums
  *   raw       anything else (median, count(DISTINCT x) of many groups): the needed columns, sent
  *             by group, and the user's own aggregates over them */
 #include "plan/internal.h"
@@ -29,17 +30,14 @@ static bool collect(void *arg, struct json_object *node) {
     return false;
 }
 
-static bool has_orders(struct json_object *aggregate) {
-    return ei_tree_len(ei_tree_get(ei_tree_get(aggregate, "order_bys"), "orders")) > 0;
-}
-
 /* list(x) and the like without ORDER BY take rows as they come. From a scan they come in the order
  * of the files also behind an exchange; an order that a subquery asks for would be lost. */
 static int check_order(struct ei_plan_ctx *ctx, struct ei_plan_agg *a) {
     for (size_t i = 0; i < ei_tree_len(a->aggregates); i++) {
         struct json_object *aggregate = ei_tree_at(a->aggregates, i);
         const char *name = ei_tree_str(aggregate, "function_name");
-        if (ctx->sorted_inside && ei_plan_agg_order_dependent(name) && !has_orders(aggregate))
+        if (ctx->sorted_inside && ei_plan_agg_order_dependent(name) &&
+            !ei_plan_agg_has_orders(aggregate))
             return ei_plan_whole(ctx, "%s() may rely on the ORDER BY of a subquery", name);
     }
     return EI_PLAN_OK;
@@ -78,7 +76,8 @@ static int set_rules(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei
 static bool all_partial(struct ei_plan_agg *a) {
     for (size_t i = 0; i < ei_tree_len(a->aggregates); i++) {
         struct json_object *aggregate = ei_tree_at(a->aggregates, i);
-        if (a->rules[i] == NULL || has_orders(aggregate) || ei_plan_agg_counts_once(aggregate))
+        if (a->rules[i] == NULL || ei_plan_agg_has_orders(aggregate) ||
+            ei_plan_agg_counts_once(aggregate))
             return false;
     }
     return true;
@@ -106,7 +105,7 @@ static bool partial_by_value(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
         struct json_object *aggregate = ei_tree_at(a->aggregates, i);
         struct json_object *children = ei_tree_get(aggregate, "children");
         bool once = ei_plan_agg_counts_once(aggregate);
-        if (!once && (a->rules[i] == NULL || has_orders(aggregate) ||
+        if (!once && (a->rules[i] == NULL || ei_plan_agg_has_orders(aggregate) ||
                       (ei_plan_agg_keeps_lists(a->rules[i]) && b->base.rows > MOST_LISTED)))
             return false;
         for (size_t k = 0; once && k < ei_tree_len(children); k++)
@@ -160,10 +159,10 @@ int ei_plan_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct e
     if (status == EI_PLAN_OK)
         status = set_rules(ctx, b, &a);
     if (status == EI_PLAN_OK) {
-        if (all_partial(&a) || partial_by_value(ctx, b, &a))
-            status = ei_plan_aggregate_partial(ctx, b, &a, out);
-        else if (ei_plan_aggregate_is_one_distinct(ctx, b, &a))
+        if (ei_plan_aggregate_is_one_distinct(ctx, b, &a))
             status = ei_plan_aggregate_one_distinct(ctx, b, &a, out);
+        else if (all_partial(&a) || partial_by_value(ctx, b, &a))
+            status = ei_plan_aggregate_partial(ctx, b, &a, out);
         else
             status = ei_plan_aggregate_raw(ctx, b, &a, out);
     }

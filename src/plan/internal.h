@@ -348,6 +348,10 @@ const char *ei_plan_agg_final(struct ei_plan_ctx *ctx, const struct ei_plan_agg_
                               const char *type);
 /* Does the last step keep something of every partial result of a group? */
 bool ei_plan_agg_keeps_lists(const struct ei_plan_agg_rule *rule);
+/* The aggregate that makes one partial result of several, or NULL; has each of the rule's one? */
+const char *ei_plan_agg_merger(const char *partial);
+bool ei_plan_agg_merges_twice(const struct ei_plan_agg_rule *rule);
+bool ei_plan_agg_has_orders(struct json_object *aggregate);
 bool ei_plan_agg_order_dependent(const char *name);
 bool ei_plan_agg_ignores_distinct(const char *name);
 /* Has the call a DISTINCT that matters? */
@@ -367,7 +371,7 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                               struct ei_plan_agg *a, struct ei_plan_frag *out);
 int ei_plan_aggregate_raw(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_agg *a,
                           struct ei_plan_frag *out);
-bool ei_plan_aggregate_is_one_distinct(const struct ei_plan_ctx *ctx, struct ei_plan_block *b,
+bool ei_plan_aggregate_is_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                                        struct ei_plan_agg *a);
 int ei_plan_aggregate_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                                    struct ei_plan_agg *a, struct ei_plan_frag *out);
@@ -403,6 +407,22 @@ struct ei_plan_template {
 };
 int ei_plan_instantiate(struct ei_plan_ctx *ctx, const char *sql, const struct ei_plan_template *t,
                         struct json_object **out_owned);
+struct ei_plan_template ei_plan_template_of(struct json_object *aggregate);
+/* Group columns come first in a list. `values`: what stands for each of them there. */
+void ei_plan_add_groups(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, struct json_object *values,
+                        struct json_object *list);
+/* Adds the partial columns of aggregate i behind so many keys; *sent: they, in the next exchange.
+ */
+int ei_plan_add_partials(struct ei_plan_ctx *ctx, const struct ei_plan_agg *a, size_t i,
+                         const char *const *partials, const struct ei_plan_template *t,
+                         struct json_object *list, size_t keys, struct ei_plan_template *sent);
+/* The same before the last step, whose result for it goes into the map. */
+int ei_plan_add_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_agg *a, size_t i,
+                          const char *const *partials, const struct ei_plan_template *t,
+                          struct json_object *list, size_t keys);
+/* Of all tasks, grouped by the first `keys` of the list: a guess. */
+uint64_t ei_plan_partial_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                              struct json_object *list, size_t keys);
 /* The block's select list and other clauses over an exchange, with its own names. */
 int ei_plan_rewrite_block(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                           const struct ei_plan_mapping *map, const char *input,

@@ -1,4 +1,5 @@
 plan_lib = static_library('ei_plan',
+  'agg_distinct.c',
   'agg_partial.c',
   'agg_raw.c',
   'agg_rules.c',

@@ -253,6 +253,12 @@ SELECT g COLLATE NOCASE AS c, count(*) FROM f GROUP BY c
 !SELECT count(DISTINCT k), sum(DISTINCT k), avg(DISTINCT k), max(DISTINCT k) FROM f
 !SELECT g, count(DISTINCT k), count(DISTINCT b) FROM f GROUP BY g
 !SELECT b, count(DISTINCT k), sum(x) FROM f GROUP BY b
+!SELECT count(DISTINCT id), count(*), count(x), sum(d), avg(d), avg(k), avg(x), min(g), max(DISTINCT u), count_if(b), bool_and(b), bool_or(b) FROM f
+!SELECT count(DISTINCT g), count(*) FILTER (b), sum(k) FILTER (x > 0), avg(d) FILTER (false) FROM f
+!SELECT count(DISTINCT k), avg(DISTINCT k), sum(k), count(*), avg(k) FROM f WHERE id < 0
+!SELECT count(DISTINCT 7), count(*), min(l) FROM f
+!SELECT k, count(DISTINCT id), sum(DISTINCT id), sum(id), count(*), avg(d) FROM f GROUP BY k HAVING min(id) > 1
+!=SELECT k, count(DISTINCT g) AS n, max(d), rank() OVER (ORDER BY count(*), k) FROM f GROUP BY k ORDER BY n DESC, k LIMIT 3
 !SELECT g, count(DISTINCT k), count(*), avg(d), stddev(x), max(id) FROM f GROUP BY g
 !SELECT count(DISTINCT k), count(*), sum(d), var_pop(x), min(g) FROM f
 !SELECT g, count(DISTINCT k), sum(DISTINCT u), avg(DISTINCT d), count(x), bit_xor(id) FROM f GROUP BY g
