@@ -177,5 +177,13 @@ def test_a_split_of_a_files_end_and_a_whole_file_keeps_their_order():
     CLUSTER.check_against_oracle(f"SELECT i FROM '{HOME}/order-*.parquet' WHERE i % 500 = 0", True)
 
 
+def test_a_file_may_have_the_name_of_a_view_of_duckdb():
+    """A task's views are in no catalogue, so DuckDB finds its own first."""
+    names = [row[0] for row in oracle("SELECT DISTINCT view_name FROM duckdb_views()")[1]]
+    assert "sqlite_master" in names and "pg_class" in names
+    paths = [made(f"{name}.parquet", f"SELECT '{name}' AS name") for name in names]
+    CLUSTER.check_against_oracle(" UNION ALL ".join(f"SELECT name, count(*) FROM '{p}' GROUP BY 1" for p in paths))
+
+
 if __name__ == "__main__":
     main(globals(), cluster={"workers": 1, "cores": 2})
