@@ -152,7 +152,8 @@ void ei_ahead_end(struct ahead *a);
 
 /* recall.c */
 struct recall {
-    char name[65]; /* of the task's output; empty: it is not to be kept */
+    char order[17]; /* a hash of the task without its inputs */
+    char name[65];  /* of the task's output; empty: it is not to be kept */
 };
 struct ei_memo *ei_recall_create(uint64_t memory_bytes);
 /* True: the run has the output and figures of an earlier one. */

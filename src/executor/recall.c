@@ -15,6 +15,7 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -22,7 +23,8 @@
 
 #define DEFAULT_MB 32
 #define MEMORY_PART 64         /* of the executor's, at most */
-#define SMALL_BYTES (1u << 20) /* of an output, and of all rows that it was made of */
+#define SMALL_BYTES (1u << 20) /* of an output */
+#define ROWS_BYTES (8u << 20)  /* that it was made of: they are hashed each time */
 /* age() and some casts look at today's date or offset; both change at a quarter of an hour only. */
 #define QUARTER_MS 900000
 
@@ -55,16 +57,12 @@ static void put_order(const Eider__V1__RunTask *m, struct ei_buf *out) {
     out->len += eider__v1__run_task__pack(&task, (uint8_t *)to);
 }
 
-/* Most tasks come once: nothing of theirs is looked at. */
-static bool came_before(struct ei_memo *outputs, const struct ei_buf *order) {
-    struct ei_buf nothing = {0};
-    char *question = ei_asprintf("%" PRIx64, ei_hash_bytes(order->data, order->len));
-    bool known = ei_memo_get(outputs, question, &nothing);
-    if (!known)
-        ei_memo_put(outputs, question, "", 0);
-    ei_buf_release(&nothing);
-    free(question);
-    return known;
+/* Most tasks come once, or have a large output: nothing of theirs is looked at. */
+static bool was_small(struct ei_memo *outputs, const char *order) {
+    struct ei_buf last = {0};
+    bool small = ei_memo_get(outputs, order, &last) && last.data[0] != 0;
+    ei_buf_release(&last);
+    return small;
 }
 
 static bool put_files(const Eider__V1__TableInput *in, const Eider__V1__Split *split,
@@ -117,7 +115,7 @@ static bool put_inputs(const Eider__V1__RunTask *m, struct ei_buf *out) {
         known = put_files(spec->tables[i], m->split, out);
     for (size_t i = 0; known && i < spec->n_whole_tables; i++)
         known = put_files(spec->whole_tables[i], spec->whole_splits[i], out);
-    size_t most_bytes = out->len + SMALL_BYTES;
+    size_t most_bytes = out->len + ROWS_BYTES;
     for (size_t i = 0; i < spec->n_exchanges; i++)
         for (size_t k = 0; known && k < m->n_sources; k++)
             if (strcmp(m->sources[k]->input, spec->exchanges[i]->name) == 0)
@@ -125,13 +123,14 @@ static bool put_inputs(const Eider__V1__RunTask *m, struct ei_buf *out) {
     return known;
 }
 
-static bool find_name(struct ei_memo *outputs, const Eider__V1__RunTask *m, char name[65]) {
+static bool find_name(struct ei_memo *outputs, const Eider__V1__RunTask *m, struct recall *asked) {
     struct ei_buf all = {0};
     put_order(m, &all);
-    bool known = came_before(outputs, &all) && put_inputs(m, &all);
+    (void)snprintf(asked->order, sizeof asked->order, "%" PRIx64, ei_hash_bytes(all.data, all.len));
+    bool known = was_small(outputs, asked->order) && put_inputs(m, &all);
     ei_buf_printf(&all, " %" PRId64, ei_unix_ms() / QUARTER_MS);
     if (known)
-        ei_token_sha256(all.data, all.len, name);
+        ei_token_sha256(all.data, all.len, asked->name);
     ei_buf_release(&all);
     return known;
 }
@@ -184,8 +183,8 @@ static bool give(struct ei_buf *kept, struct run *r) {
 
 bool ei_recall_output(struct ei_memo *outputs, struct run *r, struct recall *asked) {
     struct ei_buf kept = {0};
-    asked->name[0] = '\0';
-    bool given = outputs != NULL && r->m->spec->steady && find_name(outputs, r->m, asked->name) &&
+    *asked = (struct recall){0};
+    bool given = outputs != NULL && r->m->spec->steady && find_name(outputs, r->m, asked) &&
                  ei_memo_get(outputs, asked->name, &kept) && give(&kept, r);
     ei_buf_release(&kept);
     return given;
@@ -211,8 +210,11 @@ static bool is_sound(const struct ei_buf *bytes) {
 void ei_recall_keep(struct ei_memo *outputs, const struct run *done, const struct recall *asked) {
     struct figures now = {done->stats.rows_in, done->stats.bytes_in};
     struct ei_buf kept = {0};
-    if (asked->name[0] != '\0' && done->stats.bytes_out <= SMALL_BYTES &&
-        done->warning_count == 0 && done->stats.malformed_lines == 0 &&
+    bool small = done->stats.bytes_out <= SMALL_BYTES;
+    if (asked->order[0] != '\0')
+        ei_memo_put(outputs, asked->order, &small, sizeof small);
+    if (asked->name[0] != '\0' && small && done->warning_count == 0 &&
+        done->stats.malformed_lines == 0 &&
         ei_read_file(done->m->output_path, SMALL_BYTES, &kept, NULL) == 0 && is_sound(&kept)) {
         ei_buf_append(&kept, &now, sizeof now);
         ei_memo_put(outputs, asked->name, kept.data, kept.len);

@@ -122,6 +122,12 @@ def test_large_outputs_are_made_anew_and_all_can_be_turned_off():
         assert not any(any(recalled(by_shop(path), cluster=cluster)) for _ in range(4))
 
 
+def test_a_small_output_of_some_megabytes_of_rows():
+    query = f"SELECT count(DISTINCT t) FROM '{made('sales.parquet')}' WHERE i % 8 = 0"
+    wait_until(lambda: recalled(query) == [False, True, True], 20, "all but the scan is recalled")
+    CLUSTER.check_against_oracle(query)
+
+
 def test_few_values_have_the_text_of_many():
     values = {"BOOLEAN": "true, false", "TINYINT": "-128", "SMALLINT": "-32768", "INTEGER": "-7",
               "BIGINT": "9223372036854775807", "HUGEINT": "'-170141183460469231731687303715884105728'",
