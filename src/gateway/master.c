@@ -159,7 +159,8 @@ static void on_closed(struct ei_conn *c, void *data, const struct ei_error *e) {
     g->links++;
     (void)uv_timer_stop(&g->heartbeat);
     if (g->registered)
-        ei_log(EI_LOG_WARN, "lost the master: %s", e->text);
+        ei_log(EI_LOG_WARN, "lost the master: %s",
+               e->code == EI_OK ? "this side closed the connection" : e->text);
     g->registered = false;
     ei_query_host_lost(g->queries);
     if (g->stopping)
