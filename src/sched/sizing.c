@@ -36,8 +36,11 @@ static void resize(struct ei_sc_stage *st, uint32_t tasks) {
     free(st->task);
     st->task = ei_sc_tasks_alloc(tasks);
     if (st->near != NULL) {
-        free(st->near);
+        uint32_t *wishes = st->near;
         st->near = ei_calloc(tasks, sizeof *st->near);
+        for (uint64_t t = 0; t < tasks; t++)
+            st->near[t] = wishes[t * st->tasks / tasks];
+        free(wishes);
     }
     st->tasks = st->waiting = tasks;
 }

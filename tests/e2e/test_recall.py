@@ -160,5 +160,19 @@ def test_a_single_task_goes_where_it_was():
         assert sum(recalled(query, cluster=cluster) == [True] for _ in range(6)) >= 3  # 4, but for a quarter's end
 
 
+def test_tasks_behind_a_shuffle_go_where_they_were():
+    path = made("sales.parquet")
+    with Cluster(workers=3, cores=1) as cluster:
+        for rows in (8, 200):  # so few are read by one task, whatever was planned
+            query = f"SELECT count(DISTINCT t) FROM '{path}' WHERE i % {rows} = 0"
+            wait_until(lambda: all(recalled(query, cluster=cluster)[1:]), 20, "the later stages are recalled")
+            kept = 0
+            for others in range(5):
+                for _ in range(others):
+                    cluster.sql("SELECT 1 FROM range(1)")  # workers take such tasks in turn
+                kept += all(recalled(query, cluster=cluster)[1:])
+            assert kept >= 4, (rows, kept)  # 5, but for a quarter's end
+
+
 if __name__ == "__main__":
     main(globals(), cluster={"workers": 1, "cores": 2})
