@@ -21,7 +21,7 @@ struct ei_packed_table { /* all of it is the caller's, until the last result is 
 };
 
 int ei_duck_register_packed(duckdb_connection c, struct ei_error *e);
-/* Creates the temporary view t->input->name. */
+/* Defines the view t->input->name (views.h). */
 int ei_packed_table_bind(duckdb_connection c, struct ei_packed_table *t, struct ei_error *e);
 void ei_packed_table_release(struct ei_packed_table *t);
 

@@ -43,7 +43,7 @@ int ei_duck_map_exchange(const char *path, struct ei_mapped *map, struct ei_exch
 struct ei_duck_source;
 #define EI_NO_PART ((size_t)-1)
 
-/* Creates (or replaces) the temporary view `view_name`. A column whose name was there before gets a
+/* Defines (or replaces) the view `view_name` (views.h). A column whose name was there before gets a
  * suffix (a, a_1); no columns at all become one, no_columns, of arbitrary values. On failure
  * *bad_part (may be NULL) is the number of the part whose file is missing (EI_INPUT_LOST), damaged
  * or another attempt's (EI_CORRUPT), else EI_NO_PART. */

@@ -23,7 +23,7 @@ struct ei_duck_table_counts {
 /* Registers our table functions; once for each database, before the first ei_duck_bind_table. */
 int ei_duck_register_sources(duckdb_connection c, struct ei_error *e);
 
-/* Creates the temporary view in->name on c, which shows in->columns over the split's slices. The
+/* Defines the view in->name on c (views.h), which shows in->columns over the split's slices. The
  * memory behind its strings stays until ei_duck_table_close. `scratch_dir` may be NULL. Fails with
  * EI_INPUT_MISSING when a file is gone or unreadable, EI_INVALID when it changed since planning. */
 int ei_duck_bind_table(duckdb_connection c, const Eider__V1__TableInput *in,
