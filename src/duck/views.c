@@ -40,8 +40,19 @@ void ei_views_register(struct ei_duck_engine *engine) {
     ei_duck_find_tables(engine, replace_table);
 }
 
-void ei_views_begin(duckdb_connection c) {
-    noted.connection = c;
+/* A noted view is in no schema. But main.t.x asks for one, COLUMNS(*) names its results by it, and
+ * DuckDB's own views list the catalogue, and are found first. */
+static bool may_need_catalogue(const char *sql) {
+    static const char *const WORDS[] = {"main",    "temp", "columns", "schema",
+                                        "duckdb_", "pg_",  "pragma_", "sqlite_"};
+    for (size_t i = 0; i < EI_ARRAY_LEN(WORDS); i++)
+        if (strcasestr(sql, WORDS[i]) != NULL)
+            return true;
+    return false;
+}
+
+void ei_views_begin(duckdb_connection c, const char *sql) {
+    noted.connection = may_need_catalogue(sql) ? NULL : c;
 }
 
 void ei_views_end(void) {
@@ -64,13 +75,9 @@ static void note(const char *name, const char *select) {
     v->select = ei_strdup(select);
 }
 
-/* Would DuckDB not ask us? It knows views of its own, and files by their endings. */
+/* Would DuckDB not ask us? It knows files by their endings. */
 static bool is_taken(const char *name) {
-    static const char *const OWN[] = {"duckdb_", "pg_", "pragma_", "sqlite_"};
     const struct view *v = find(name);
-    for (size_t i = 0; i < EI_ARRAY_LEN(OWN); i++)
-        if (strncasecmp(name, OWN[i], strlen(OWN[i])) == 0)
-            return true;
     return strchr(name, '.') != NULL || (v != NULL && v->select == NULL);
 }
 

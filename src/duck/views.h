@@ -8,8 +8,8 @@
 /* Once for a database in which views are to be noted. */
 void ei_views_register(struct ei_duck_engine *engine);
 
-/* Between the two, this thread alone uses c, and no other connection. */
-void ei_views_begin(duckdb_connection c);
+/* Between the two, this thread alone uses c, and no other connection. `sql` will read the views. */
+void ei_views_begin(duckdb_connection c, const char *sql);
 void ei_views_end(void);
 
 /* From now on temp.main.name stands for `select`, whose errors may show only where it is read. */

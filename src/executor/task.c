@@ -478,7 +478,7 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     if (connect_task(t, e) != 0)
         return -1;
     set_connection(t->run, t->connection);
-    ei_views_begin(t->connection);
+    ei_views_begin(t->connection, t->m->spec->sql);
     int rc = bind_inputs(t, e);
     uint64_t cpu_us = thread_cpu_us();
     if (rc == 0 && stopped(t, e)) {

@@ -177,12 +177,19 @@ def test_a_split_of_a_files_end_and_a_whole_file_keeps_their_order():
     CLUSTER.check_against_oracle(f"SELECT i FROM '{HOME}/order-*.parquet' WHERE i % 500 = 0", True)
 
 
+def test_a_text_that_speaks_of_a_tables_schema_has_real_views():
+    CLUSTER.sql(f"CREATE OR REPLACE EXTERNAL TABLE few AS FROM '{made('few-rows.parquet', 'FROM range(9) t(i)')}'")
+    assert CLUSTER.csv("SELECT sum(main.few.i) FROM few")[1][0][0] == "36"
+    assert CLUSTER.csv("SELECT count(*) FROM information_schema.tables, few WHERE table_name = 'few'")[1][0][0] == "9"
+
+
 def test_a_file_may_have_the_name_of_a_view_of_duckdb():
     """A task's views are in no catalogue, so DuckDB finds its own first."""
     names = [row[0] for row in oracle("SELECT DISTINCT view_name FROM duckdb_views()")[1]]
     assert "sqlite_master" in names and "pg_class" in names
     paths = [made(f"{name}.parquet", f"SELECT '{name}' AS name") for name in names]
-    CLUSTER.check_against_oracle(" UNION ALL ".join(f"SELECT name, count(*) FROM '{p}' GROUP BY 1" for p in paths))
+    for name, path in zip(names, paths):
+        assert CLUSTER.csv(f"SELECT max(name) FROM '{path}'")[1][0][0] == name
 
 
 if __name__ == "__main__":
