@@ -1,6 +1,7 @@
 #include "duck/facts.h"
 
 #include "base/mem.h"
+#include "duck/table_input.h"
 #include "duck/types.h"
 #include "model/shelf.h"
 
@@ -178,7 +179,10 @@ void ei_facts_whole(struct ei_facts *f, const char *function, const char *reason
     ei_facts_set(&f->out->input->options, "");
     ei_facts_set(&f->out->input->first_options, "");
     ei_buf_puts(&b, "SELECT * FROM ");
-    ei_facts_put_call(&b, f, function, f->user_options.data);
+    char *options = ei_asprintf("%s%s", f->user_options.len > 0 ? f->user_options.data : "",
+                                strcmp(function, "read_csv") == 0 ? ", " EI_CSV_IN_ONE_GO : "");
+    ei_facts_put_call(&b, f, function, options);
+    free(options);
     ei_facts_set(&f->out->input->sql, b.data);
     ei_buf_release(&b);
 }

@@ -114,6 +114,7 @@ static int open_ranges(struct ei_duck_table *t, struct ei_error *e) {
 struct text {
     struct ei_buf sql;
     size_t parts; /* of the UNION ALL */
+    bool has_threads;
 };
 
 static void begin_part(struct text *x) {
@@ -168,6 +169,13 @@ static void parquet_text(struct text *x, const Eider__V1__TableInput *in,
     }
 }
 
+/* Else DuckDB cuts a file every few megabytes, also for one thread, and guesses where a record
+ * begins. Line ends in quotes mislead it, which it notices only if it does not ignore errors. */
+static bool reads_in_one_go(const struct text *x, const Eider__V1__TableInput *in) {
+    return in->kind == EIDER__V1__SOURCE_KIND__SOURCE_CSV &&
+           (!x->has_threads || strstr(in->options, "ignore_errors") != NULL);
+}
+
 /* Slices that begin their files may have a header, so they are read with options of their own;
  * neighbours that are read alike are one call, and rows come in the order of the files. */
 static void text_files(struct text *x, const Eider__V1__TableInput *in, const char *function,
@@ -188,6 +196,7 @@ static void text_files(struct text *x, const Eider__V1__TableInput *in, const ch
         }
         ei_buf_putc(&x->sql, ']');
         put_options(&x->sql, first ? in->first_options : in->options);
+        put_options(&x->sql, reads_in_one_go(x, in) ? EI_CSV_IN_ONE_GO : NULL);
         ei_buf_putc(&x->sql, ')');
     }
 }
@@ -270,16 +279,15 @@ static void add_sizes(struct ei_duck_table *t, const Eider__V1__TableInput *in) 
 }
 
 int ei_duck_bind_table(duckdb_connection c, const Eider__V1__TableInput *in,
-                       const Eider__V1__Split *split, const char *scratch_dir,
-                       struct ei_duck_table **out, struct ei_error *e) {
-    (void)scratch_dir; /* ranges live in memory files */
+                       const Eider__V1__Split *split, bool has_threads, struct ei_duck_table **out,
+                       struct ei_error *e) {
     struct ei_duck_table *t = ei_calloc(1, sizeof *t);
     t->split = ei_message_copy(&split->base);
     if (check_slices(t->split, in, e) != 0) {
         ei_duck_table_close(t);
         return -1;
     }
-    struct text x = {0};
+    struct text x = {.has_threads = has_threads};
     int rc = input_text(&x, in, t, e);
     if (rc == 0 && x.parts == 0) { /* a split without slices */
         ei_buf_puts(&x.sql, "SELECT ");

@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define EI_CSV_IN_ONE_GO "parallel=false" /* an option of read_csv; of two, the last one counts */
+
 struct ei_duck_table;
 
 /* What was read so far. For Parquet, CSV, JSON and SQL inputs, whose reader is DuckDB's, bytes are
@@ -24,11 +26,12 @@ struct ei_duck_table_counts {
 int ei_duck_register_sources(duckdb_connection c, struct ei_error *e);
 
 /* Defines the view in->name on c (views.h), which shows in->columns over the split's slices. The
- * memory behind its strings stays until ei_duck_table_close. `scratch_dir` may be NULL. Fails with
+ * memory behind its strings stays until ei_duck_table_close. With threads, a statement over CSV
+ * may fail with EI_UNSUPPORTED where it does not without. Fails with
  * EI_INPUT_MISSING when a file is gone or unreadable, EI_INVALID when it changed since planning. */
 int ei_duck_bind_table(duckdb_connection c, const Eider__V1__TableInput *in,
-                       const Eider__V1__Split *split, const char *scratch_dir,
-                       struct ei_duck_table **out, struct ei_error *e);
+                       const Eider__V1__Split *split, bool has_threads, struct ei_duck_table **out,
+                       struct ei_error *e);
 
 /* Safe to call from any thread while the statement runs. */
 void ei_duck_table_counts(const struct ei_duck_table *t, struct ei_duck_table_counts *out);

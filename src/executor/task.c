@@ -155,8 +155,7 @@ static int bind_exchange(struct task *t, const Eider__V1__ExchangeInput *in,
 static int bind_rows(struct task *t, struct bound_table *b, struct ei_error *e) {
     b->is_hot = ei_hot_bind(b->hot, t->connection);
     return b->is_hot ? 0
-                     : ei_duck_bind_table(t->connection, b->input, b->split,
-                                          t->engine->scratch_directory, &b->files, e);
+                     : ei_duck_bind_table(t->connection, b->input, b->split, false, &b->files, e);
 }
 
 /* May the statement begin twice? Files and functions in Python would show it. */

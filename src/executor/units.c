@@ -64,5 +64,5 @@ int ei_unit_bind(duckdb_connection c, const Eider__V1__TableInput *in, Eider__V1
     Eider__V1__Split one = EIDER__V1__SPLIT__INIT;
     one.slices = &s;
     one.n_slices = 1;
-    return ei_duck_bind_table(c, in, &one, NULL, out, e);
+    return ei_duck_bind_table(c, in, &one, false, out, e);
 }

@@ -123,7 +123,7 @@ static struct ei_table_facts *must_load(const struct from *f, uint32_t want, uin
 static int append(const struct ei_table_facts *facts, const Eider__V1__Split *split,
                   struct ei_error *e) {
     struct ei_duck_table *t;
-    if (ei_duck_bind_table(c, facts->input, split, NULL, &t, e) != 0)
+    if (ei_duck_bind_table(c, facts->input, split, false, &t, e) != 0)
         return -1;
     int rc = ei_duck_run(c, "INSERT INTO parts SELECT * FROM part", e);
     if (rc != 0)

@@ -105,8 +105,8 @@ static char *ask_in(uint64_t size, const char *path, const char *option, const c
             all.slices[n++] = facts->splits[i]->slices[k];
     in->name = ei_strdup("t");
     char *text = NULL;
-    if (ei_duck_bind_table(c, in, facts->split_count > 0 ? &all : facts->whole, NULL, &table, &e) ==
-        0) {
+    if (ei_duck_bind_table(c, in, facts->split_count > 0 ? &all : facts->whole, false, &table,
+                           &e) == 0) {
         text = value(sql, &e);
         if (text == NULL)
             ei_duck_table_explain(table, &e);

@@ -65,7 +65,7 @@ static struct ei_duck_table *bind(const struct ei_table_facts *facts, struct ei_
     struct ei_duck_table *t = NULL;
     const Eider__V1__Split *split = facts->split_count > 0 ? facts->splits[0] : facts->whole;
     assert_true(facts->split_count <= 1);
-    return ei_duck_bind_table(c, facts->input, split, NULL, &t, e) == 0 ? t : NULL;
+    return ei_duck_bind_table(c, facts->input, split, false, &t, e) == 0 ? t : NULL;
 }
 
 static int64_t rows(const char *condition) {

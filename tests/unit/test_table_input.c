@@ -106,7 +106,7 @@ static void add_slice(struct table *t, const char *path, uint64_t begin, uint64_
 
 static void open_table(struct table *t) {
     struct ei_error e;
-    if (ei_duck_bind_table(c, &t->in, &t->split, NULL, &t->open, &e) != 0)
+    if (ei_duck_bind_table(c, &t->in, &t->split, false, &t->open, &e) != 0)
         fail_msg("%s", e.text);
 }
 
@@ -320,11 +320,11 @@ static void test_errors_name_the_file(void **state) {
     assert_non_null(f);
     (void)fputs("6\n", f);
     (void)fclose(f);
-    assert_int_equal(ei_duck_bind_table(c, &t.in, &t.split, NULL, &t.open, &e), -1);
+    assert_int_equal(ei_duck_bind_table(c, &t.in, &t.split, false, &t.open, &e), -1);
     assert_int_equal(e.code, EI_INVALID);
     assert_non_null(strstr(e.text, "changed while it was read"));
     assert_int_equal(unlink(path), 0);
-    assert_int_equal(ei_duck_bind_table(c, &t.in, &t.split, NULL, &t.open, &e), -1);
+    assert_int_equal(ei_duck_bind_table(c, &t.in, &t.split, false, &t.open, &e), -1);
     assert_int_equal(e.code, EI_INPUT_MISSING);
     free(path);
 }
