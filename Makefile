@@ -58,6 +58,7 @@ soak: all soak-sim
 	EIDER_STORE_ROUNDS=300 python3 tests/e2e/test_store.py test_nothing_acknowledged_is_lost
 	for n in 1 3 7; do python3 tests/oracle/run.py --workers $$n --cores 1 || exit 1; done
 	python3 tests/oracle/run.py --scale 20
+	EIDER_TEST_WIDE=1 python3 tests/oracle/run.py --workers 1 --cores 3
 	python3 tests/oracle/run.py --workers 3 --cores 1 --kills 1
 	python3 tests/oracle/fuzz.py --one-process --threads 2 --count $(SOAK_QUERIES)
 	python3 tests/oracle/fuzz.py --count 20000 --workers 3

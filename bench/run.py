@@ -28,7 +28,7 @@ from scheduler import scheduler  # noqa: E402
 from scrape import scrape  # noqa: E402
 from tasks import tasks  # noqa: E402
 from exchange import exchange  # noqa: E402
-from speed import growth, peers, planning, pyspark, tpch_and_scans  # noqa: E402
+from speed import growth, peers, planning, pyspark, tpch_and_scans, unsplit  # noqa: E402
 from store import store, store_repair  # noqa: E402
 from strain import cables, crowd, worker_killed  # noqa: E402
 from systems import timed  # noqa: E402
@@ -217,7 +217,7 @@ def flights(report, options):
 
 
 PARTS = [cold_start, warm_and_idle, ip_count, flights, tasks, scheduler, programs, keys, mapreduce, exchange,
-         tpch_and_scans, planning, growth, worker_killed, cables, crowd, peers, pyspark, store, store_repair,
+         tpch_and_scans, unsplit, planning, growth, worker_killed, cables, crowd, peers, pyspark, store, store_repair,
          leader_killed, leader_killed_in_query, leading_machine_lost, history, scrape]
 
 

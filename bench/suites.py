@@ -46,6 +46,16 @@ SCANS = [
     top("date_trunc('minute', moment)", where="site = 62 AND day = DATE '2026-03-14'"),
     "SELECT visitor FROM hits WHERE visitor = (SELECT max(visitor) FROM hits)",
 ]
+UNSPLIT = [  # over TPC-H's tables
+    "SELECT median(l_extendedprice) AS m, quantile_cont(l_quantity, 0.9) AS q FROM lineitem",
+    "SELECT max(r) AS m, sum(r) AS s FROM (SELECT rank() OVER (ORDER BY l_extendedprice) AS r FROM lineitem)",
+    """PIVOT (SELECT l_shipmode, l_returnflag, l_quantity FROM lineitem) ON l_returnflag IN ('A', 'N', 'R')
+        USING sum(l_quantity)""",
+    "SELECT count(DISTINCT l_partkey) AS p, count(DISTINCT l_orderkey) AS o FROM lineitem",
+    """WITH RECURSIVE t(k, n) AS (SELECT o_orderkey, 0 FROM orders UNION ALL
+        SELECT l_partkey, n + 1 FROM t JOIN lineitem ON l_orderkey = k AND l_linenumber = 1 WHERE n < 3)
+        SELECT n, count(*) AS c FROM t GROUP BY n""",
+]
 
 
 class Suite(NamedTuple):

@@ -44,10 +44,10 @@ def command_of(cluster: Any, suite: Suite, program: str = EIDER) -> Ask:
 
 
 @contextlib.contextmanager
-def eider(suite: Suite, **environment: str) -> Iterator[Ask]:
+def eider(suite: Suite, cores: int = 1, **environment: str) -> Iterator[Ask]:
     with contextlib.ExitStack() as stack:
         with mock.patch.dict(os.environ, environment):
-            cluster = stack.enter_context(Cluster(workers=2, cores=1))
+            cluster = stack.enter_context(Cluster(workers=2 // cores, cores=cores))
         yield command_of(cluster, suite)
 
 

@@ -13,6 +13,10 @@
 
 #define EI_DUCK_FUNCTIONS(X)                                                                       \
     X(duckdb_add_replacement_scan)                                                                 \
+    X(duckdb_create_task_state)                                                                    \
+    X(duckdb_destroy_task_state)                                                                   \
+    X(duckdb_execute_tasks_state)                                                                  \
+    X(duckdb_finish_execution)                                                                     \
     X(duckdb_create_uint64)                                                                        \
     X(duckdb_create_varchar)                                                                       \
     X(duckdb_open_ext)                                                                             \

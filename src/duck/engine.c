@@ -36,11 +36,13 @@ static int set_all(duckdb_config config, const struct setting *settings, size_t 
 
 static int open_database(const struct ei_duck_engine_options *o, duckdb_database *out,
                          struct ei_error *e) {
-    char limit[32];
+    char limit[32], threads[16];
+    (void)snprintf(threads, sizeof threads, "%u", EI_MAX(o->threads, 1u));
     (void)snprintf(limit, sizeof limit, "%lluB", (unsigned long long)o->memory_limit_bytes);
     const struct setting settings[] = {
-        {"threads", o->two_threads ? "2" : "1"},
-        {"external_threads", o->two_threads ? "2" : "1"},
+        {"threads", threads},
+        {"external_threads", threads},
+        {"scheduler_process_partial", o->threads > 1 ? "true" : NULL},
         {"memory_limit", o->memory_limit_bytes > 0 ? limit : NULL},
         {"temp_directory", o->temp_directory != NULL ? o->temp_directory : ""},
         {"autoinstall_known_extensions", "false"}, /* a task never loads code from the net */
@@ -131,6 +133,10 @@ int ei_duck_connect(struct ei_duck_engine *engine, duckdb_connection *out, struc
     if (duckdb_connect(engine->database, out) == DuckDBSuccess)
         return 0;
     return ei_fail(e, EI_INTERNAL, "DuckDB gives no connection");
+}
+
+duckdb_task_state ei_duck_help(struct ei_duck_engine *engine) {
+    return duckdb_create_task_state(engine->database);
 }
 
 void ei_duck_cancel(duckdb_connection c) {

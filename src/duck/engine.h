@@ -1,5 +1,5 @@
-/* An in-memory DuckDB: one per process, one connection per task slot, threads=1, so that each slot
- * is one thread and all share one memory limit and one spill directory. */
+/* An in-memory DuckDB: mostly one per process, one connection per task slot, threads=1, so that
+ * each slot is one thread and all share one memory limit and one spill directory. */
 #ifndef EIDER_DUCK_ENGINE_H
 #define EIDER_DUCK_ENGINE_H
 
@@ -17,8 +17,9 @@ struct ei_duck_engine_options {
     const char *temp_directory;  /* spill files; NULL = no spilling */
     const ei_duck_register_fn *registrations; /* beside the exchange's own functions */
     size_t registration_count;
-    bool two_threads; /* statements are cut for two threads; the caller's own does the work of both
-                       */
+    /* Statements are cut for so many; 0 = 1. DuckDB starts none: the caller's own does the work of
+     * all, but for what threads take that work for an ei_duck_help. */
+    uint32_t threads;
     /* It has no rows to protect: an internal error ends one statement, not all that follow. */
     bool keeps_nothing;
 };
@@ -34,6 +35,9 @@ void ei_duck_find_tables(struct ei_duck_engine *engine, duckdb_replacement_callb
 void ei_duck_engine_close(struct ei_duck_engine *engine);
 
 int ei_duck_connect(struct ei_duck_engine *engine, duckdb_connection *out, struct ei_error *e);
+
+/* For duckdb_execute_tasks_state, which works in short pieces until duckdb_finish_execution. */
+duckdb_task_state ei_duck_help(struct ei_duck_engine *engine);
 
 /* The statement that sets a connection's time zone to what it is from the start. */
 const char *ei_duck_usual_settings(const struct ei_duck_engine *engine);

@@ -3,6 +3,8 @@
  *   main.c   the loop's thread: messages in and out, which run is where
  *   slots.c  the slot threads and their queue
  *   task.c   one task on one connection, in a slot's thread
+ *   database.c  opening DuckDB, and its memory limit
+ *   wide.c   a task with several threads, where cores are free
  *   files.c  a task whose rows go into files for people
  *   cache.c  tables that CACHE TABLE keeps in memory
  *   hot.c    columns that are kept because they are read often; units.c helps
@@ -60,16 +62,20 @@ struct run {
     uint32_t lost_stage, lost_task, lost_attempt;
 };
 
+#define EI_EXECUTOR_STACK_BYTES                                                                    \
+    (8u << 20) /* DuckDB recurses over expressions; only touched pages count */
+
 struct slots; /* threads and queue */
 
 /* What the slot threads need to know; fixed once set up, but for the limit. */
 struct engine {
-    struct ei_duck_engine *duck;               /* changed by RUN_OPEN only */
-    char *spill_directory, *scratch_directory; /* owned */
-    uint64_t memory_bytes;      /* of the whole executor; changed when nothing is being opened */
-    uint64_t slot_memory_bytes; /* a task's part */
+    struct ei_duck_engine *duck; /* changed by RUN_OPEN only */
+    char *spill_directory;       /* owned */
+    uint64_t memory_bytes;       /* of the whole executor; changed when nothing is being opened */
+    uint64_t slot_memory_bytes;  /* a task's part */
     struct cache *cache;
-    struct hot *hot;         /* may be NULL, as may */
+    struct hot *hot; /* may be NULL, as may */
+    struct wide *wide;
     struct ei_memo *memo;    /* of reduce.c, and */
     struct ei_memo *outputs; /* of recall.c */
     uint32_t slots;
@@ -93,10 +99,29 @@ void ei_task_execute(struct engine *engine, struct run *r);
 /* Of an input with so many partitions: it was gathered or broadcast. */
 bool ei_task_reads_all(const Eider__V1__RunTask *m, const Eider__V1__ExchangeInput *in,
                        uint32_t partitions);
+
+/* database.c */
+/* For one task, which closes it. */
+int ei_engine_open_own(const struct engine *engine, const struct run *r, uint64_t memory_bytes,
+                       uint32_t threads, struct ei_duck_engine **out, struct ei_error *e);
 void ei_engine_reopen(struct engine *engine, struct run *r);
 void ei_engine_trim(struct engine *engine);
 void ei_engine_sweep(struct engine *engine);
 /* Another memory limit while tasks run; fails if they use more. From any thread. */
+int ei_database_limit(struct ei_duck_engine *duck, uint64_t memory_bytes, struct ei_error *e);
+
+/* wide.c */
+struct wide *ei_wide_create(uint64_t memory_bytes);
+/* From the task's thread, in this order. NULL: it has one thread, and leaves the others out. */
+struct ei_duck_engine *ei_wide_open(struct engine *engine, const struct run *r);
+/* The processor time of the other threads; *threads: the most that there were, with its own. */
+uint64_t ei_wide_dismiss(struct wide *w, uint32_t *threads);
+void ei_wide_close(struct engine *engine);
+/* From the loop's thread; they do not wait. */
+void ei_wide_lend(struct wide *w, uint32_t cores);
+/* So many other tasks run. True: ei_engine_limit is to divide the memory anew. */
+bool ei_wide_must_share(struct engine *engine, size_t others);
+/* Of the executor, divided between its database and that of a wide task. As ei_database_limit. */
 int ei_engine_limit(struct engine *engine, uint64_t memory_bytes, struct ei_error *e);
 
 /* cache.c; from any thread */

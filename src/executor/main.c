@@ -73,11 +73,15 @@ static void hold(struct executor *x, struct run *r) {
     x->held_end = &r->next;
 }
 
+static void set_limit(struct executor *x, uint64_t memory_bytes, uint64_t request);
+
 /* Figures of the process, not of a task: what its neighbours used at that time is among them. */
 static void sample(uv_timer_t *timer) {
     struct executor *x = timer->data;
     uint64_t rss = ei_rss_bytes(0), spill = ei_tree_bytes(x->engine.spill_directory);
     ei_hot_limit(x->engine.hot, x->engine.memory_bytes, rss);
+    if (x->active_count > 0 && ei_wide_must_share(&x->engine, x->active_count - 1))
+        set_limit(x, x->engine.memory_bytes, 0);
     for (struct run *r = x->active; r; r = r->next_active) {
         if (rss > atomic_load(&r->peak_rss_bytes))
             atomic_store(&r->peak_rss_bytes, rss);
@@ -268,7 +272,8 @@ static void answer_limit(struct executor *x, uint64_t request, const struct ei_e
         ei_error_to_wire(e, &error);
         m.error = &error;
     }
-    ei_conn_reply(x->conn, request, &m.base);
+    if (request != 0) /* else the executor asked itself */
+        ei_conn_reply(x->conn, request, &m.base);
 }
 
 static void limit_work(uv_work_t *work) {
@@ -290,7 +295,7 @@ static void limit_done(uv_work_t *work, int status) {
 }
 
 /* In a work thread: it may have to write pages out, and all slots may be busy. */
-static void set_limit(struct executor *x, const Eider__V1__ExecutorLimit *m, uint64_t request) {
+static void set_limit(struct executor *x, uint64_t memory_bytes, uint64_t request) {
     if (x->opening || x->database_bad || x->limiting) {
         struct ei_error e;
         ei_fail(&e, EI_LIMIT, "the database is being opened again");
@@ -300,7 +305,7 @@ static void set_limit(struct executor *x, const Eider__V1__ExecutorLimit *m, uin
     struct limit *l = ei_calloc(1, sizeof *l);
     l->work.data = l;
     l->executor = x;
-    l->memory_bytes = m->memory_bytes;
+    l->memory_bytes = memory_bytes;
     l->request = request;
     x->limiting = true;
     uv_queue_work(&x->loop, &l->work, limit_work, limit_done);
@@ -326,19 +331,12 @@ static void run_task(struct executor *x, const Eider__V1__RunTask *m) {
     settle(x);
 }
 
-static int make_directories(struct executor *x, const char *directory, struct ei_error *e) {
-    x->engine.spill_directory = ei_path_join(directory, "spill");
-    x->engine.scratch_directory = ei_path_join(directory, "scratch");
-    if (ei_mkdirs(x->engine.spill_directory, 0700, e) != 0)
-        return -1;
-    return ei_mkdirs(x->engine.scratch_directory, 0700, e);
-}
-
 static void setup(struct executor *x, const Eider__V1__ExecutorSetup *m, uint64_t request) {
     struct ei_error e;
     if (x->slots)
         return;
-    if (make_directories(x, m->directory, &e) != 0) {
+    x->engine.spill_directory = ei_path_join(m->directory, "spill");
+    if (ei_mkdirs(x->engine.spill_directory, 0700, &e) != 0) {
         Eider__V1__ExecutorReady reply = EIDER__V1__EXECUTOR_READY__INIT;
         Eider__V1__Error error = EIDER__V1__ERROR__INIT;
         ei_error_to_wire(&e, &error);
@@ -352,6 +350,7 @@ static void setup(struct executor *x, const Eider__V1__ExecutorSetup *m, uint64_
     x->setup_request = request;
     x->engine.cache = ei_cache_create();
     x->engine.hot = ei_hot_create();
+    x->engine.wide = ei_wide_create(m->memory_bytes);
     x->engine.memo = ei_memo_create(MEMO_BYTES);
     x->engine.outputs = ei_recall_create(m->memory_bytes);
     ei_hot_limit(x->engine.hot, m->memory_bytes, 0);
@@ -363,7 +362,7 @@ static void setup(struct executor *x, const Eider__V1__ExecutorSetup *m, uint64_
 static void take_owner(struct executor *x, const Eider__V1__ExecutorOwner *m, uint64_t request) {
     Eider__V1__ExecutorReady reply = EIDER__V1__EXECUTOR_READY__INIT;
     Eider__V1__Error error = EIDER__V1__ERROR__INIT;
-    char *own[] = {x->engine.spill_directory, x->engine.scratch_directory};
+    char *own[] = {x->engine.spill_directory};
     struct ei_account a = {0};
     struct ei_error e = {0};
     if (x->has_owner ? ei_fail(&e, EI_INTERNAL, "the executor is somebody's already")
@@ -400,7 +399,9 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
     } else if (m->type == EI_MSG_RUN_TASK && x->slots) {
         run_task(x, (const Eider__V1__RunTask *)m->body);
     } else if (m->type == EI_MSG_EXECUTOR_LIMIT && x->slots) {
-        set_limit(x, (const Eider__V1__ExecutorLimit *)m->body, m->request);
+        set_limit(x, ((const Eider__V1__ExecutorLimit *)m->body)->memory_bytes, m->request);
+    } else if (m->type == EI_MSG_SPARE_CORES && x->slots) {
+        ei_wide_lend(x->engine.wide, ((const Eider__V1__SpareCores *)m->body)->cores);
     } else if (m->type == EI_MSG_EXECUTOR_OWNER && x->slots) {
         take_owner(x, (const Eider__V1__ExecutorOwner *)m->body, m->request);
     } else if (m->type == EI_MSG_KEEP_CACHED && x->slots) {

@@ -5,8 +5,6 @@
 
 #include <stdlib.h>
 
-#define STACK_BYTES (8u << 20) /* DuckDB recurses over expressions; only touched pages count */
-
 struct run_list {
     struct run *first, *last;
 };
@@ -116,7 +114,8 @@ struct slots *ei_slots_create(struct engine *engine, uint32_t threads, uv_async_
 /* The threads end with the process: an executor is never taken down in order. */
 static void add_thread(struct slots *s) {
     uv_thread_t thread;
-    uv_thread_options_t o = {.flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES};
+    uv_thread_options_t o = {.flags = UV_THREAD_HAS_STACK_SIZE,
+                             .stack_size = EI_EXECUTOR_STACK_BYTES};
     EI_ASSERT(uv_thread_create_ex(&thread, &o, slot_main, s) == 0);
     s->threads++;
 }

@@ -1,8 +1,6 @@
 /* One task on one connection: views over its inputs, the stage's SELECT, one exchange file. */
 #include "base/mem.h"
 #include "duck/errors.h"
-#include "duck/packed_scan.h"
-#include "duck/sieve.h"
 #include "duck/sink.h"
 #include "duck/source.h"
 #include "duck/table_input.h"
@@ -12,11 +10,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define SINK_MEMORY_MAX (64ull << 20)
@@ -50,6 +45,8 @@ struct task {
     size_t table_count;
     struct sieves sieves;
     struct ei_duck_engine *own; /* a database for this task alone; mostly NULL */
+    bool is_wide;               /* that is the one of wide.c */
+    uint64_t helpers_cpu_us;
 };
 
 static bool stopped(const struct task *t, struct ei_error *e) {
@@ -154,13 +151,18 @@ static int bind_exchange(struct task *t, const Eider__V1__ExchangeInput *in,
 /* ---- inputs: tables ---- */
 static int bind_rows(struct task *t, struct bound_table *b, struct ei_error *e) {
     b->is_hot = ei_hot_bind(b->hot, t->connection);
-    return b->is_hot ? 0
-                     : ei_duck_bind_table(t->connection, b->input, b->split, false, &b->files, e);
+    return b->is_hot
+               ? 0
+               : ei_duck_bind_table(t->connection, b->input, b->split, t->is_wide, &b->files, e);
+}
+
+static bool calls_python(const Eider__V1__StageSpec *spec) {
+    return strstr(spec->sql, "eider_python") != NULL;
 }
 
 /* May the statement begin twice? Files and functions in Python would show it. */
 static bool is_repeatable(const Eider__V1__StageSpec *spec) {
-    return spec->files == NULL && strstr(spec->sql, "eider_python") == NULL;
+    return spec->files == NULL && !calls_python(spec);
 }
 
 static int bind_table(struct task *t, const Eider__V1__TableInput *in,
@@ -398,12 +400,6 @@ static void count_inputs(struct task *t) {
     }
 }
 
-static uint64_t thread_cpu_us(void) {
-    struct timespec ts;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
-    return (uint64_t)ts.tv_sec * 1000000u + (uint64_t)ts.tv_nsec / 1000u;
-}
-
 /* ---- all of it ---- */
 static void set_connection(struct run *r, duckdb_connection c) {
     uv_mutex_lock(&r->lock);
@@ -425,28 +421,6 @@ static void close_inputs(struct task *t, uint64_t cpu_us) {
     }
 }
 
-/* The rest is for what DuckDB does not count: the sinks, our readers, fragmentation. */
-static uint64_t database_limit(uint64_t memory_bytes) {
-    return memory_bytes / 4 * 3;
-}
-
-static int open_database(uint64_t memory_bytes, const char *spill_directory, bool two_threads,
-                         struct ei_duck_engine **out, struct ei_error *e) {
-    static const ei_duck_register_fn registrations[] = {
-        ei_duck_register_sources, ei_duck_register_packed, ei_duck_register_sieve};
-    struct ei_duck_engine_options o = {
-        .memory_limit_bytes = database_limit(memory_bytes),
-        .temp_directory = spill_directory,
-        .registrations = registrations,
-        .registration_count = EI_ARRAY_LEN(registrations),
-        .two_threads = two_threads,
-    };
-    if (ei_duck_engine_open(&o, out, e) != 0)
-        return -1;
-    ei_views_register(*out);
-    return 0;
-}
-
 /* DuckDB 1.5 runs an ASOF RIGHT or FULL JOIN in steps. Where the left side has no row (of a key, at
  * times), one step has no work: its thread then waits for another one to look for the next step,
  * for ever if it is the only one. */
@@ -455,31 +429,44 @@ static bool needs_two_threads(const char *sql) {
            (strcasestr(sql, "right") != NULL || strcasestr(sql, "full") != NULL);
 }
 
-static int connect_task(struct task *t, struct ei_error *e) {
-    const struct engine *engine = t->engine;
-    if (!needs_two_threads(t->m->spec->sql))
-        return ei_duck_connect(engine->duck, &t->connection, e);
-    char *name = ei_asprintf("task-%p", (void *)t->run); /* two databases cannot share a folder */
-    char *spill = ei_path_join(engine->spill_directory, name);
-    int rc = open_database(engine->slot_memory_bytes, spill, true, &t->own, e);
-    free(name);
-    free(spill);
-    if (rc == 0 && ei_duck_connect(t->own, &t->connection, e) != 0) {
-        ei_duck_engine_close(t->own);
-        rc = -1;
-    }
-    return rc;
+/* Tables of CACHE TABLE lie in the executor's database; Python runs beside one thread; threads
+ * would mix the rows in a tree of files. */
+static bool may_be_wide(const Eider__V1__RunTask *m) {
+    bool may = m->may_be_wide && !calls_python(m->spec) &&
+               (m->spec->files == NULL || !m->spec->files->tree);
+    for (size_t i = 0; may && i < m->spec->n_whole_tables; i++)
+        may = m->spec->whole_tables[i]->cache[0] == '\0';
+    return may;
 }
 
-static int run_on_connection(struct task *t, struct ei_error *e) {
-    if (stopped(t, e))
+static void close_own(struct task *t) {
+    if (t->is_wide)
+        ei_wide_close(t->engine);
+    else
+        ei_duck_engine_close(t->own);
+    t->own = NULL;
+}
+
+static int connect_task(struct task *t, bool widely, struct ei_error *e) {
+    struct engine *engine = t->engine;
+    t->own = widely ? ei_wide_open(engine, t->run) : NULL;
+    t->is_wide = t->own != NULL;
+    if (t->own == NULL && needs_two_threads(t->m->spec->sql) &&
+        ei_engine_open_own(engine, t->run, engine->slot_memory_bytes, 2, &t->own, e) != 0)
         return -1;
-    if (connect_task(t, e) != 0)
+    if (ei_duck_connect(t->own != NULL ? t->own : engine->duck, &t->connection, e) == 0)
+        return 0;
+    close_own(t);
+    return -1;
+}
+
+static int run_on_connection(struct task *t, bool widely, struct ei_error *e) {
+    if (stopped(t, e) || connect_task(t, widely, e) != 0)
         return -1;
     set_connection(t->run, t->connection);
     ei_views_begin(t->connection, t->m->spec->sql);
     int rc = bind_inputs(t, e);
-    uint64_t cpu_us = thread_cpu_us();
+    uint64_t cpu_us = ei_thread_cpu_us();
     if (rc == 0 && stopped(t, e)) {
         rc = -1;
     } else if (rc == 0) {
@@ -497,12 +484,35 @@ static int run_on_connection(struct task *t, struct ei_error *e) {
     }
     /* An interrupt must not hit the statements that clean up. */
     set_connection(t->run, NULL);
+    if (t->is_wide)
+        t->helpers_cpu_us = ei_wide_dismiss(t->engine->wide, &t->run->stats.threads);
     count_inputs(t);
-    close_inputs(t, rc == 0 ? thread_cpu_us() - cpu_us : 0);
+    close_inputs(t, rc == 0 ? ei_thread_cpu_us() - cpu_us : 0);
     ei_views_end();
     duckdb_disconnect(&t->connection);
-    ei_duck_engine_close(t->own);
+    close_own(t);
     return rc;
+}
+
+/* As if it had not run. */
+static void begin_again(struct task *t) {
+    struct run *r = t->run;
+    memset(t->exchanges, 0, t->m->spec->n_exchanges * sizeof *t->exchanges);
+    t->table_count = 0;
+    eider__v1__task_stats__init(&r->stats);
+    while (r->warning_count > 0)
+        free(r->warnings[--r->warning_count]);
+}
+
+/* One thread may get by: it needs less memory, gives none to others, does not look ahead of a
+ * LIMIT, and reads CSV in one go. If not, it tells of the first bad row, and not of any. */
+static int run_widely_if_it_may(struct task *t, struct ei_error *e) {
+    int rc = run_on_connection(t, may_be_wide(t->m), e);
+    if (rc == 0 || !t->is_wide ||
+        (e->code != EI_OUT_OF_MEMORY && e->code != EI_INVALID && e->code != EI_UNSUPPORTED))
+        return rc;
+    begin_again(t);
+    return run_on_connection(t, false, e);
 }
 
 static int run_or_recall(struct task *t, struct ei_error *e) {
@@ -510,7 +520,7 @@ static int run_or_recall(struct task *t, struct ei_error *e) {
     struct recall asked;
     if (ei_recall_output(outputs, t->run, &asked))
         return 0;
-    if (run_on_connection(t, e) != 0)
+    if (run_widely_if_it_may(t, e) != 0)
         return -1;
     ei_recall_keep(outputs, t->run, &asked);
     return 0;
@@ -520,7 +530,7 @@ void ei_task_execute(struct engine *engine, struct run *r) {
     const Eider__V1__StageSpec *spec = r->m->spec;
     struct task t = {.engine = engine, .run = r, .m = r->m};
     int64_t began_us = ei_now_us();
-    uint64_t cpu_us = thread_cpu_us(), starved_us = ei_thread_starved_us();
+    uint64_t cpu_us = ei_thread_cpu_us(), starved_us = ei_thread_starved_us();
     t.exchanges = ei_calloc(spec->n_exchanges + 1, sizeof *t.exchanges);
     t.tables = ei_calloc(spec->n_tables + spec->n_whole_tables + 1, sizeof *t.tables);
     if (run_or_recall(&t, &r->error) == 0)
@@ -530,50 +540,6 @@ void ei_task_execute(struct engine *engine, struct run *r) {
     free(t.exchanges);
     free(t.tables);
     r->stats.wall_us = (uint64_t)(ei_now_us() - began_us);
-    r->stats.cpu_us = thread_cpu_us() - cpu_us;
+    r->stats.cpu_us = ei_thread_cpu_us() - cpu_us + t.helpers_cpu_us;
     r->stats.starved_us = ei_thread_starved_us() - starved_us;
-}
-
-/* ---- the database ---- */
-void ei_engine_reopen(struct engine *engine, struct run *r) {
-    ei_duck_engine_close(engine->duck);
-    engine->duck = NULL;
-    duckdb_connection c;
-    if (ei_duck_load(&r->error) != 0 ||
-        open_database(engine->memory_bytes, engine->spill_directory, false, &engine->duck,
-                      &r->error) != 0 ||
-        ei_duck_connect(engine->duck, &c, &r->error) != 0)
-        return;
-    if (ei_cache_open(engine->cache, c, &r->error) == 0)
-        r->error.code = EI_OK;
-    duckdb_disconnect(&c);
-}
-
-void ei_engine_sweep(struct engine *engine) {
-    duckdb_connection c;
-    if (ei_duck_connect(engine->duck, &c, NULL) != 0)
-        return;
-    ei_cache_sweep(engine->cache, c);
-    duckdb_disconnect(&c);
-}
-
-/* DuckDB gives all its free memory back when its number of threads changes, and only then. */
-void ei_engine_trim(struct engine *engine) {
-    duckdb_connection c;
-    if (ei_duck_connect(engine->duck, &c, NULL) == 0) {
-        ei_duck_run(c, "SET threads=2; SET threads=1", NULL);
-        duckdb_disconnect(&c);
-    }
-    malloc_trim(0);
-}
-
-int ei_engine_limit(struct engine *engine, uint64_t memory_bytes, struct ei_error *e) {
-    duckdb_connection c;
-    if (ei_duck_connect(engine->duck, &c, e) != 0)
-        return -1;
-    char *set = ei_asprintf("SET memory_limit='%" PRIu64 "B'", database_limit(memory_bytes));
-    int rc = ei_duck_run(c, set, e);
-    free(set);
-    duckdb_disconnect(&c);
-    return rc;
 }

@@ -189,6 +189,7 @@ void ei_output_record(struct ei_job *job, uint64_t node, const char *worker,
     sum->recalled_tasks += stats->recalled;
     sum->ungrouped_tasks += stats->ungrouped;
     sum->sieved_tasks += stats->sieved;
+    sum->threads = EI_MAX(sum->threads, stats->threads);
     sum->cpu_us += stats->cpu_us;
     sum->wall_us += stats->wall_us;
     sum->starved_us += stats->starved_us;

@@ -97,6 +97,7 @@ bool ei_process_is_stopped(pid_t pid);    /* by SIGSTOP, say */
 /* CPU time that a process has used; of another one in steps of 10 ms. 0 if unknown; pid 0 = self.
  */
 uint64_t ei_process_cpu_us(pid_t pid);
+uint64_t ei_thread_cpu_us(void);         /* of this one */
 uint64_t ei_offspring_cpu_us(pid_t pid); /* of all that descend from it */
 /* How long threads were ready to run and had no processor; 0 where the kernel does not say. */
 uint64_t ei_thread_starved_us(void); /* this one */

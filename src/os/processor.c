@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #define DEPTH_MAX 50 /* of a tree of processes */
@@ -19,6 +20,12 @@ static uint64_t starved_us(const char *path) {
         ns = 0;
     ei_buf_release(&text);
     return ns / 1000;
+}
+
+uint64_t ei_thread_cpu_us(void) {
+    struct timespec ts;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
+    return (uint64_t)ts.tv_sec * 1000000u + (uint64_t)ts.tv_nsec / 1000u;
 }
 
 uint64_t ei_thread_starved_us(void) {

@@ -145,6 +145,8 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
     spec->name = ei_strdup(f->what);
     spec->estimated_rows = f->rows;
     spec->steady = ctx->guarded && ei_plan_is_steady(ctx, tree);
+    spec->any_threads =
+        f->spread == EI_PLAN_SINGLE && ctx->any_threads && ei_plan_takes_threads(ctx, tree);
     struct collect c = {.ctx = ctx,
                         .seen = json_object_new_object(),
                         .split_input = f->spread == EI_PLAN_SPLIT ? f->split_input : NULL,

@@ -106,3 +106,35 @@ bool ei_plan_is_steady(struct ei_plan_ctx *ctx, struct json_object *tree) {
     ei_tree_walk(tree, check_steady, &g);
     return g.status == EI_PLAN_OK;
 }
+
+static bool keeps_first_rows(struct json_object *node) {
+    struct json_object *modifiers = ei_tree_get(node, "modifiers");
+    for (size_t i = 0; i < ei_tree_len(modifiers); i++)
+        if (ei_tree_len(ei_tree_get(ei_tree_at(modifiers, i), "distinct_on_targets")) > 0)
+            return !is_sorted(node);
+    return false;
+}
+
+static bool call_sees_order(const struct ei_plan_env *env, struct json_object *call) {
+    const char *name = ei_tree_str(call, "function_name");
+    return env->is_volatile(env->ctx, name) ||
+           (ei_plan_agg_order_dependent(name) && !ei_plan_agg_has_orders(call));
+}
+
+/* Of texts that a COLLATE makes equal a group shows the first; USING KEY keeps the last row. */
+static bool check_threads(void *arg, struct json_object *node) {
+    struct guard *g = arg;
+    if ((node != g->top && is_sorted(node)) || keeps_first_rows(node) ||
+        ei_tree_get(node, "sample") != NULL || ei_tree_is(node, "type", "COLLATE") ||
+        ei_tree_len(ei_tree_get(node, "key_targets")) > 0 ||
+        (ei_tree_is_window(node) && ei_plan_window_needs_order(node)) ||
+        (ei_tree_is_function(node) && call_sees_order(g->ctx->env, node)))
+        g->status = EI_PLAN_WHOLE;
+    return g->status == EI_PLAN_OK;
+}
+
+bool ei_plan_takes_threads(struct ei_plan_ctx *ctx, struct json_object *tree) {
+    struct guard g = {.ctx = ctx, .top = tree};
+    ei_tree_walk(tree, check_threads, &g);
+    return g.status == EI_PLAN_OK;
+}

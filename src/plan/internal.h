@@ -55,6 +55,7 @@ struct ei_plan_ctx {
     struct ei_plan_schema known; /* what DuckDB says of the root */
     struct json_object *root;    /* the node whose rows are the result */
     bool in_from;                /* what is planned now is an item of a FROM */
+    bool any_threads;            /* the query has passed ei_plan_takes_threads */
     bool guarded;                /* the query has passed ei_plan_guard */
     bool sorted_inside; /* a subquery or CTE has an ORDER BY, which an aggregate may rely on */
     char reason[EI_PLAN_REASON_MAX];
@@ -524,6 +525,11 @@ void ei_plan_extremes(struct ei_plan_ctx *ctx, struct json_object *node);
 int ei_plan_guard(struct ei_plan_ctx *ctx, struct json_object *tree);
 /* Do the rows of a stage, whose query has passed the guard, follow from its inputs alone? */
 bool ei_plan_is_steady(struct ei_plan_ctx *ctx, struct json_object *tree);
+/* Is its answer the same when threads mix the rows? DuckDB keeps their order only on the way from a
+ * scan or a sort to the result. */
+bool ei_plan_takes_threads(struct ei_plan_ctx *ctx, struct json_object *tree);
+/* window.c: it has no ORDER BY, and its result is a matter of the order of the rows. */
+bool ei_plan_window_needs_order(struct json_object *window);
 /* Gives the parameters of lambdas names that no column has. */
 int ei_plan_name_parameters(struct ei_plan_ctx *ctx, struct json_object *tree);
 

@@ -180,8 +180,10 @@ static int plan_split(struct planning *p) {
         status = ei_plan_name_parameters(ctx, tree);
     if (status == EI_PLAN_OK)
         status = ei_plan_inline_ctes(ctx, tree);
-    if (status == EI_PLAN_OK && counts_footers(ctx, tree))
+    if (status == EI_PLAN_OK && counts_footers(ctx, tree)) {
+        ctx->any_threads = false;
         return ei_plan_whole(ctx, "the footers of its files have the number of rows");
+    }
     if (status == EI_PLAN_OK)
         ei_plan_settle_unions(ctx, tree);
     if (status == EI_PLAN_OK)
@@ -258,6 +260,7 @@ static int plan(struct planning *p, struct json_object *tree, Eider__V1__JobSpec
     if (status != EI_PLAN_OK)
         return -1;
     ei_plan_settle_unions(ctx, p->node);
+    ctx->any_threads = ctx->input_count > 0 && ei_plan_takes_threads(ctx, p->node);
     status = plan_split(p);
     bool whole = status == EI_PLAN_WHOLE;
     if (whole)

@@ -5,8 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Windows whose result is a matter of row order when they have no ORDER BY. */
-static bool needs_order(struct ei_plan_ctx *ctx, struct json_object *window) {
+bool ei_plan_window_needs_order(struct json_object *window) {
     const char *type = ei_tree_str(window, "type");
     if (ei_tree_len(ei_tree_get(window, "orders")) > 0)
         return false;
@@ -14,7 +13,6 @@ static bool needs_order(struct ei_plan_ctx *ctx, struct json_object *window) {
         return ei_plan_agg_order_dependent(ei_tree_str(window, "function_name")) ||
                !ei_tree_is(window, "start", "UNBOUNDED_PRECEDING") ||
                strstr(ei_tree_str(window, "end"), "ROWS") != NULL;
-    (void)ctx;
     return strcmp(type, "WINDOW_RANK") != 0 && strcmp(type, "WINDOW_RANK_DENSE") != 0 &&
            strcmp(type, "WINDOW_PERCENT_RANK") != 0 && strcmp(type, "WINDOW_CUME_DIST") != 0;
 }
@@ -30,7 +28,7 @@ static bool visit(void *arg, struct json_object *node) {
     struct windows *w = arg;
     if (!ei_tree_is_window(node))
         return true;
-    if (needs_order(w->ctx, node))
+    if (ei_plan_window_needs_order(node))
         w->status = ei_plan_whole(w->ctx, "window function %s() without ORDER BY",
                                   ei_tree_str(node, "function_name"));
     struct json_object *own = ei_tree_get(node, "partitions"), *common = json_object_new_array();

@@ -210,6 +210,11 @@ bool ei_sched_lives(const struct ei_sched *s, const struct ei_attempt *id, uint6
     return run != EI_SC_NONE && s->nodes[s->runs[run].node].id == node;
 }
 
+bool ei_sched_limited(const struct ei_sched *s, uint64_t job) {
+    const struct ei_sc_job *j = ei_map_get_u64(&s->jobs, job);
+    return j == NULL || ei_sc_share_limited(&j->share);
+}
+
 bool ei_sched_stage_counts(const struct ei_sched *s, uint64_t job, uint32_t stage,
                            struct ei_sched_stage_counts *out) {
     const struct ei_sc_job *j = ei_map_get_u64(&s->jobs, job);

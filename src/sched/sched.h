@@ -332,6 +332,8 @@ bool ei_sched_output(const struct ei_sched *s, uint64_t job, uint32_t stage, uin
                      struct ei_attempt *id, uint64_t *node);
 /* Does the attempt run on the node, as far as the scheduler knows? */
 bool ei_sched_lives(const struct ei_sched *s, const struct ei_attempt *id, uint64_t node);
+/* Does a limit of cores or memory hold for the job, its user, her groups or its queues? */
+bool ei_sched_limited(const struct ei_sched *s, uint64_t job);
 struct ei_sched_stage_counts {
     uint32_t tasks, waiting, running, done, retries, rounds;
 };

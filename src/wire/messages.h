@@ -100,6 +100,7 @@ enum ei_role {
     X(TASK_FINISHED, 64, Eider__V1__TaskFinished, eider__v1__task_finished, EI_ROLE_EXECUTOR)      \
     X(EXECUTOR_LIMIT, 65, Eider__V1__ExecutorLimit, eider__v1__executor_limit, EI_ROLE_WORKER)     \
     X(EXECUTOR_OWNER, 67, Eider__V1__ExecutorOwner, eider__v1__executor_owner, EI_ROLE_WORKER)     \
+    X(SPARE_CORES, 68, Eider__V1__SpareCores, eider__v1__spare_cores, EI_ROLE_WORKER)              \
     X(KEEP_CACHED, 66, Eider__V1__KeepCached, eider__v1__keep_cached,                              \
       EI_ROLE_MASTER | EI_ROLE_WORKER)
 

@@ -207,7 +207,9 @@ static bool has_slot(const struct worker *w, const struct executor *x, const str
 
 static void enter(struct worker *w, struct executor *x, struct attempt *a) {
     ei_worker_list_remove(&w->ready, a);
+    a->may_be_wide = a->may_be_wide && ei_spare_is_worth_it(a);
     ei_pool_enter(x, a);
+    ei_spare_tell(w);
     a->state = ATTEMPT_RUNNING;
     a->started_us = ei_now_us();
     a->stage->job->in_executor++;
@@ -235,6 +237,7 @@ void ei_worker_pump(struct worker *w) {
             ei_worker_attempt_failed(w, a, &e, false);
         }
     }
+    ei_spare_tell(w);
 }
 
 /* ---- stop ---- */

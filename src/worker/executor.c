@@ -435,6 +435,7 @@ void ei_worker_send_task(struct worker *w, struct ei_conn *c, const struct attem
     if (log_path)
         m.log_path = log_path;
     m.memory_bytes = a->memory_bytes;
+    m.may_be_wide = a->may_be_wide;
     m.cores = spec->claim ? spec->claim->cores : 0;
     ei_conn_send(c, &m.base);
     free(path);

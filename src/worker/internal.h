@@ -89,6 +89,7 @@ struct attempt {
     uint32_t first_partition, partition_count, slice, slices;
     uint32_t divided_input, first_output, output_count; /* as in TaskAssign */
     uint64_t memory_bytes;
+    bool may_be_wide;          /* as in TaskAssign; once it runs: and it has the work for that */
     struct executor *executor; /* while it is in one */
     Eider__V1__Split *split;   /* owned, may be NULL */
     struct input *inputs;      /* owned */
@@ -160,7 +161,8 @@ struct executor {
     int64_t still_us, killed_us;
     char *killed_because; /* owned; NULL if the worker did not kill it */
     struct attempt_list running;
-    size_t slots_used, noops;
+    size_t slots_used, noops, wide_ones;
+    uint32_t spare_cores; /* as it was told last */
     uint64_t cache_bytes; /* of tables that it keeps, at the last word */
     /* Its memory limit: the most and the least that may be in force, what was sent last, and what
      * its tasks claim. */
@@ -182,7 +184,7 @@ struct pool {
     const struct executor *claimant; /* the next task's, if that lacks memory, and with it: */
     uint64_t claimant_bytes;
     uint64_t oom_kills; /* the kernel's count when last looked at */
-    size_t slots_used;
+    size_t slots_used, wide_ones;
     uint64_t memory_claimed; /* by what runs in all of them */
     uv_timer_t timer;        /* the next thing that is due */
 };
@@ -326,6 +328,10 @@ struct worker {
     uv_signal_t sigterm, sigint, sigchld;
     uv_timer_t exit_timer, started_timer;
 };
+
+/* spare.c */
+bool ei_spare_is_worth_it(const struct attempt *a); /* whose inputs are there */
+void ei_spare_tell(struct worker *w);
 
 /* main.c */
 void ei_worker_exit_if_stopped(struct worker *w);

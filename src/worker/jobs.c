@@ -189,6 +189,7 @@ static void task_assign(struct worker *w, const Eider__V1__TaskAssign *m) {
     a->first_output = m->first_output;
     a->output_count = m->output_count;
     a->memory_bytes = m->memory_bytes;
+    a->may_be_wide = m->may_be_wide;
     a->assigned_us = ei_now_us();
     if (m->split)
         a->split = ei_message_copy(&m->split->base);

@@ -163,6 +163,8 @@ void ei_pool_enter(struct executor *x, struct attempt *a) {
     x->noops += ei_worker_is_noop(a);
     x->slots_used += !ei_worker_is_noop(a);
     pool->slots_used += !ei_worker_is_noop(a);
+    x->wide_ones += a->may_be_wide;
+    pool->wide_ones += a->may_be_wide;
     x->memory_claimed += memory;
     pool->memory_claimed += memory;
 }
@@ -176,6 +178,8 @@ void ei_pool_leave(struct attempt *a) {
     x->noops -= ei_worker_is_noop(a);
     x->slots_used -= !ei_worker_is_noop(a);
     pool->slots_used -= !ei_worker_is_noop(a);
+    x->wide_ones -= a->may_be_wide;
+    pool->wide_ones -= a->may_be_wide;
     x->memory_claimed -= memory;
     pool->memory_claimed -= memory;
     if (x->running.count == 0) {

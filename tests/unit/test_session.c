@@ -26,7 +26,7 @@
 static struct {
     uv_loop_t loop;
     uv_timer_t timer;
-    char dir[40], *data, *spill, *scratch, *outputs;
+    char dir[40], *data, *spill, *outputs;
     struct ei_tls *master_tls, *tls;
     struct ei_server *server;
     struct ei_query_host *host;
@@ -351,7 +351,6 @@ static int start_all(void **state) {
     T.tls = identity("gateway", EI_ROLE_GATEWAY);
     T.data = folder("data");
     T.spill = folder("spill");
-    T.scratch = folder("scratch");
     T.outputs = folder("outputs");
     (void)uv_loop_init(&T.loop);
     (void)uv_timer_init(&T.loop, &T.timer);
@@ -366,7 +365,6 @@ static int start_all(void **state) {
         ei_query_host_open(&T.host, &host, &e) != 0)
         return -1;
     T.executor = (struct engine){.spill_directory = T.spill,
-                                 .scratch_directory = T.scratch,
                                  .memory_bytes = 1u << 30,
                                  .slot_memory_bytes = 1u << 30,
                                  .cache = ei_cache_create(),
@@ -393,7 +391,6 @@ static int stop_all(void **state) {
     ei_tls_destroy(T.master_tls);
     free(T.data);
     free(T.spill);
-    free(T.scratch);
     free(T.outputs);
     (void)uv_loop_close(&T.loop);
     return ei_remove_tree(T.dir, &e);

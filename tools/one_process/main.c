@@ -360,7 +360,7 @@ static int serve(struct world *w) {
 }
 
 static int open_all(struct world *w, struct ei_error *e) {
-    static const char *const FOLDERS[] = {"gateway", "spill", "scratch"};
+    static const char *const FOLDERS[] = {"gateway", "spill"};
     char *paths[EI_ARRAY_LEN(FOLDERS)];
     for (size_t i = 0; i < EI_ARRAY_LEN(FOLDERS); i++) {
         paths[i] = ei_path_join(w->directory, FOLDERS[i]);
@@ -369,14 +369,13 @@ static int open_all(struct world *w, struct ei_error *e) {
     }
     w->host.data_dir = w->host.tables_dir = paths[0];
     w->engine = (struct engine){.spill_directory = paths[1],
-                                .scratch_directory = paths[2],
                                 .memory_bytes = MEMORY_BYTES,
                                 .slot_memory_bytes = MEMORY_BYTES,
                                 .cache = ei_cache_create(),
                                 .slots = 1};
     struct ei_duck_engine_options o = {.memory_limit_bytes = MEMORY_BYTES,
                                        .temp_directory = paths[1],
-                                       .two_threads = true}; /* with one, some joins hang */
+                                       .threads = 2}; /* with one, some joins hang */
     struct run *open = ei_run_create(RUN_OPEN);
     if (ei_host_duck_open(&w->host, e) != 0)
         return -1;

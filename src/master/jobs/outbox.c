@@ -255,7 +255,8 @@ uint64_t ei_task_work(const struct ei_job *job, const struct ei_attempt *id) {
     return work_of(job, &t);
 }
 
-static void add_task(struct frame *f, const struct ei_job *job, const struct ei_attempt *id) {
+static void add_task(const struct ei_master *m, struct frame *f, const struct ei_job *job,
+                     const struct ei_attempt *id) {
     Eider__V1__TaskAssign *t = pooled(f, 1, sizeof *t);
     eider__v1__task_assign__init(t);
     t->id = pooled(f, 1, sizeof *t->id);
@@ -269,6 +270,8 @@ static void add_task(struct frame *f, const struct ei_job *job, const struct ei_
     if (t->split != NULL)
         f->bytes += protobuf_c_message_get_packed_size(&t->split->base);
     t->memory_bytes = job->stages[id->stage].memory_bytes;
+    t->may_be_wide =
+        job->spec->stages[id->stage]->any_threads && !ei_sched_limited(m->sched, job->id);
     f->bytes += 64;
     EI_GROW(f->tasks, f->task_count, f->task_capacity);
     f->tasks[f->task_count++] = t;
@@ -289,7 +292,7 @@ static void send_launches(struct ei_master *m, struct ei_peer *p) {
             ei_task_missing(m, p, id);
             continue;
         }
-        add_task(&f, job, id);
+        add_task(m, &f, job, id);
         if (f.bytes > EI_ASSIGN_BYTES_MAX)
             frame_send(&f, p);
     }

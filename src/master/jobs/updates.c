@@ -63,6 +63,7 @@ static void fill_figures(const struct ei_job_stage *stage, Eider__V1__StageProgr
     out->memory_rows = stage->totals.memory_rows;
     out->recalled_tasks = stage->totals.recalled_tasks;
     out->ungrouped_tasks = stage->totals.ungrouped_tasks;
+    out->threads = stage->totals.threads;
     out->sieved_tasks = stage->totals.sieved_tasks;
     ei_stage_times(stage, &out->median_us, &out->max_us);
     ei_stage_rows(stage, &out->median_rows_in, &out->max_rows_in);

@@ -96,6 +96,10 @@ static void put_decisions(struct ei_local_rows *out, const Eider__V1__StageProgr
         ei_buf_printf(&line, "  chosen: %u of %u tasks used a sieve", s->sieved_tasks, s->tasks);
         put_row(out, &line);
     }
+    if (s->threads > 1) {
+        ei_buf_printf(&line, "  chosen: up to %u threads, as cores were free", s->threads);
+        put_row(out, &line);
+    }
     for (size_t i = 0; i < s->n_decisions; i++) {
         ei_buf_printf(&line, "  chosen: %s", s->decisions[i]);
         put_row(out, &line);
