@@ -2,8 +2,11 @@
  * right. */
 #include "plan/graph.h"
 
+#include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 uint64_t ei_plan_guess_bytes(uint64_t rows, size_t columns) {
     return rows * columns * 12;
@@ -106,21 +109,52 @@ static bool note_variable(void *arg, struct json_object *node) {
     return *constant;
 }
 
-static bool number_of(const struct ei_plan_guess *q, struct json_object *e, double *out) {
+/* DATE '2026-03-14', in seconds. One that there is not fails the query later. */
+static bool plain_date(struct json_object *e, double *out) {
+    const char *text = ei_tree_str(ei_tree_get(ei_tree_get(e, "child"), "value"), "value");
+    struct tm day = {0};
+    int read = 0;
+    if (!ei_tree_is(ei_tree_get(e, "cast_type"), "id", "DATE") ||
+        sscanf(text, "%4d-%2d-%2d%n", &day.tm_year, &day.tm_mon, &day.tm_mday, &read) != 3 ||
+        text[read] != '\0')
+        return false;
+    day.tm_year -= 1900;
+    day.tm_mon -= 1;
+    *out = (double)timegm(&day);
+    return true;
+}
+
+static bool plain_number(struct json_object *e, double *out) {
+    struct json_object *constant = ei_tree_get(e, "value"), *type = ei_tree_get(constant, "type");
+    struct json_object *digits = ei_tree_get(constant, "value");
     int64_t integer;
-    bool constant = true;
     if (ei_tree_int_value(e, &integer)) {
         *out = (double)integer;
         return true;
     }
+    if (!ei_tree_is(type, "id", "DECIMAL") || !json_object_is_type(digits, json_type_int))
+        return false;
+    int scale = json_object_get_int(ei_tree_get(ei_tree_get(type, "type_info"), "scale"));
+    *out = (double)json_object_get_int64(digits) / pow(10, scale);
+    return true;
+}
+
+/* DuckDB takes a millisecond for each. */
+static bool number_of(const struct ei_plan_guess *q, struct json_object *e, double *out) {
+    bool constant = true;
+    if (plain_number(e, out) || plain_date(e, out))
+        return true;
     ei_tree_walk(e, note_variable, &constant);
     if (!constant)
         return false;
     struct json_object *document = ei_tree_select(e);
+    struct json_object *node =
+        ei_tree_get(ei_tree_at(ei_tree_get(document, "statements"), 0), "node");
     struct ei_error ignored;
-    char *sql = NULL;
-    bool found = q->ctx->env->to_sql(q->ctx->env->ctx, document, &sql, &ignored) == 0 &&
-                 q->ctx->env->number(q->ctx->env->ctx, sql, out);
+    char *sql = ei_plan_usual_text(q->ctx->env, node);
+    bool found =
+        (sql != NULL || q->ctx->env->to_sql(q->ctx->env->ctx, document, &sql, &ignored) == 0) &&
+        q->ctx->env->number(q->ctx->env->ctx, sql, out);
     free(sql);
     json_object_put(document);
     return found;
