@@ -56,6 +56,9 @@ def all_suites(options: Any) -> list[suites.Suite]:
 
 def tpch_and_scans(report: Any, options: Any) -> None:
     for suite in all_suites(options):
+        with systems.duckdb(suite) as one, systems.eider(suite, pauses=False) as hurried:
+            whole, at_once = (sum(ask(sql)[0] for sql in suite.queries) for ask in (one, hurried))
+        report.add(f"{suite.name}, first round without pauses: to an open DuckDB", at_once / whole, "x")
         with systems.duckdb(suite) as one, systems.eider(suite, EIDER_RECALL_MB="32") as usual, \
                 systems.eider(suite) as hot, systems.eider(suite, EIDER_HOT_PERCENT="0") as cold:
             times = contest(suite.queries, {"DuckDB": one, "Eider": usual, "Eider, fresh": hot, "Eider, files": cold},
@@ -114,7 +117,7 @@ def planning(report: Any, options: Any) -> None:
         return f"SELECT {', '.join(f'sum(width + {first + i})' for i in range(count))} FROM hits"
 
     for suite in (suites.tpch_at(options.data, 1), suites.scans(options.data)):
-        with systems.duckdb(suite) as one, systems.eider(suite) as ours:
+        with systems.duckdb(suite) as one, systems.eider(suite, pauses=False) as ours:
             for name in suite.tables:
                 planned_ms(f"FROM {name} LIMIT 1")
             times = [(planned_ms(sql), planned_ms(sql), 1000 * one(f"DESCRIBE {sql}")[0]) for sql in suite.queries]

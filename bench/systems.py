@@ -1,4 +1,5 @@
 """Systems that answer the queries of a suite, each with 2 cores. All answer (seconds, rows as texts)."""
+import collections
 import contextlib
 import json
 import os
@@ -44,11 +45,21 @@ def command_of(cluster: Any, suite: Suite, program: str = EIDER) -> Ask:
 
 
 @contextlib.contextmanager
-def eider(suite: Suite, cores: int = 1, **environment: str) -> Iterator[Ask]:
+def eider(suite: Suite, cores: int = 1, pauses: bool = True, **environment: str) -> Iterator[Ask]:
+    """With pauses it fills hot columns behind a new query, as it does while a person reads the answer. Without, it
+    would do so while the next system is measured."""
+    def ask(sql: str) -> tuple[float, Rows]:
+        answer = command(sql)
+        asked[sql] += 1
+        if pauses and asked[sql] <= 2:
+            cluster.wait_until_quiet()
+        return answer
+    asked: collections.Counter[str] = collections.Counter()
     with contextlib.ExitStack() as stack:
         with mock.patch.dict(os.environ, environment):
             cluster = stack.enter_context(Cluster(workers=2 // cores, cores=cores))
-        yield command_of(cluster, suite)
+        command = command_of(cluster, suite)
+        yield ask
 
 
 @contextlib.contextmanager

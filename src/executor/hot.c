@@ -1,5 +1,6 @@
 /* Hot columns: what tasks read of a file for the second time stays in memory, decoded and packed
- * (duck/packed.h), for whatever query comes next. Nobody asks for it, and no answer depends on it.
+ * (duck/packed.h), for whatever query comes next; fills.c may do that reading for them. Nobody asks
+ * for it, and no answer depends on it.
  *
  * A unit (units.c) is found by all that its rows follow from, the file's inode and time of change
  * among it. Each of its columns is cold, warm (a task has read it from the file, and that took
@@ -57,6 +58,7 @@ struct hot_lease {
     struct ei_packed_part *parts;
     size_t count;
     bool *compared;
+    bool is_guess; /* no task has asked: nothing goes to make room, and these columns go first */
     struct ei_packed_table table;
 };
 
@@ -185,7 +187,7 @@ struct hot_lease *ei_hot_lease(struct hot *h, const Eider__V1__StageSpec *spec,
         l->units[l->count] = name == NULL ? NULL : use_unit(h, name, in, &l->slices[l->count]);
         free(name);
         if (l->units[l->count] == NULL) {
-            ei_hot_leave(l, 0);
+            (void)ei_hot_leave(l, 0);
             return NULL;
         }
         l->parts[l->count].columns = ei_calloc(in->n_columns, sizeof(struct ei_packed *));
@@ -193,19 +195,22 @@ struct hot_lease *ei_hot_lease(struct hot *h, const Eider__V1__StageSpec *spec,
     return l;
 }
 
-void ei_hot_leave(struct hot_lease *l, uint64_t cpu_us) {
+bool ei_hot_leave(struct hot_lease *l, uint64_t cpu_us) {
     if (l == NULL)
-        return;
+        return false;
     uint64_t rows = 0;
+    bool warm = false;
     uv_mutex_lock(&l->hot->lock);
     for (size_t i = 0; i < l->count; i++)
         rows += l->units[i]->rows != UINT64_MAX ? l->units[i]->rows
                                                 : l->slices[i].bytes / TEXT_BYTES_A_ROW;
     for (size_t i = 0; i < l->count; i++) {
         struct unit *u = l->units[i];
-        for (size_t k = 0; cpu_us * 1000 > rows * SCAN_NS_A_ROW && k < u->count; k++)
+        for (size_t k = 0; cpu_us * 1000 > rows * SCAN_NS_A_ROW && k < u->count; k++) {
             if (l->table.needed[k] && u->columns[k].heat == COLD)
                 u->columns[k].heat = WARM;
+            warm = warm || (l->table.needed[k] && u->columns[k].heat == WARM);
+        }
         u->users--;
         free(l->parts[i].columns);
     }
@@ -217,6 +222,7 @@ void ei_hot_leave(struct hot_lease *l, uint64_t cpu_us) {
     free(l->units);
     free(l->slices);
     free(l);
+    return warm;
 }
 
 /* ---- memory or file; with the lock ---- */
@@ -246,7 +252,8 @@ static bool is_worth_it(const struct hot_lease *l) {
     uint64_t full = h->most_bytes - h->most_bytes / SPARE_PART;
     if (of[COLD] + of[WARM] == 0)
         return true;
-    if (h->bytes >= full) /* no more than is needed: the next round of a report wants them again */
+    /* No more than is needed: the next round of a report wants them again. */
+    if (h->bytes >= full && !l->is_guess)
         drop_older(h, ei_now_us() - STALE_US, full - h->most_bytes / SPARE_PART);
     return h->bytes < full;
 }
@@ -293,7 +300,7 @@ static enum heat read_unit(struct hot_lease *l, size_t i, duckdb_connection c,
                 ei_packed_fill(c, l->table.input, fresh, room, &e) == 0 &&
                 ei_duck_table_check(table, &e) == 0;
     ei_duck_table_close(table);
-    return read ? HOT : e.code == EI_CANCELLED ? COLD : UNFIT;
+    return read ? HOT : e.code == EI_CANCELLED ? WARM : UNFIT;
 }
 
 /* Lets go of the lock while it reads. True: the part has all that is needed. */
@@ -318,8 +325,18 @@ static bool fill_part(struct hot_lease *l, size_t i, duckdb_connection c) {
         if (!l->table.needed[k])
             continue;
         whole = whole && u->columns[k].heat == HOT;
-        u->columns[k].used_us = ei_now_us();
+        if (!l->is_guess)
+            u->columns[k].used_us = ei_now_us();
     }
+    return whole;
+}
+
+static bool fill_parts(struct hot_lease *l, duckdb_connection c) {
+    uv_mutex_lock(&l->hot->lock);
+    bool whole = is_worth_it(l);
+    for (size_t i = 0; whole && i < l->count; i++)
+        whole = fill_part(l, i, c);
+    uv_mutex_unlock(&l->hot->lock);
     return whole;
 }
 
@@ -329,12 +346,14 @@ bool ei_hot_bind(struct hot_lease *l, duckdb_connection c) {
         return false;
     ei_packed_table_release(&l->table);
     l->table.missed = false;
-    uv_mutex_lock(&l->hot->lock);
-    bool whole = is_worth_it(l);
-    for (size_t i = 0; whole && i < l->count; i++)
-        whole = fill_part(l, i, c);
-    uv_mutex_unlock(&l->hot->lock);
-    return whole && ei_packed_table_bind(c, &l->table, &ignored) == 0;
+    return fill_parts(l, c) && ei_packed_table_bind(c, &l->table, &ignored) == 0;
+}
+
+void ei_hot_fill(struct hot_lease *l, duckdb_connection c) {
+    if (l == NULL)
+        return;
+    l->is_guess = true;
+    (void)fill_parts(l, c);
 }
 
 bool ei_hot_missed(const struct hot_lease *l) {

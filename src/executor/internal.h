@@ -8,6 +8,7 @@
  *   files.c  a task whose rows go into files for people
  *   cache.c  tables that CACHE TABLE keeps in memory
  *   hot.c    columns that are kept because they are read often; units.c helps
+ *   fills.c  which of them are read into memory while there is no task
  *   ahead.c  chunks of Parquet files, asked of the disk before DuckDB wants them
  *   recall.c small outputs that are kept because their tasks come again
  *   reduce.c whether a task groups its rows before it sends them
@@ -34,6 +35,7 @@
 
 enum run_kind {
     RUN_TASK,  /* m */
+    RUN_FILL,  /* m, of a task that is over: keep the columns that it read */
     RUN_OPEN,  /* open the database, after closing what was open: nothing else may run */
     RUN_TRIM,  /* give memory back to the system: nothing else runs */
     RUN_SWEEP, /* drop tables that are no longer kept in memory */
@@ -41,7 +43,7 @@ enum run_kind {
 
 struct run {
     enum run_kind kind;
-    Eider__V1__RunTask *m;   /* owned; RUN_TASK */
+    Eider__V1__RunTask *m;   /* owned, or NULL */
     struct run *prev, *next; /* in the queue, or in the list of finished runs */
     struct run *next_active; /* list of the loop's thread */
 
@@ -58,6 +60,7 @@ struct run {
     size_t partition_count;
     char **warnings; /* owned */
     size_t warning_count, warning_capacity;
+    bool may_fill;   /* it has read columns that could be hot */
     bool input_lost; /* with error: */
     uint32_t lost_stage, lost_task, lost_attempt;
 };
@@ -96,6 +99,7 @@ void ei_run_destroy(struct run *r);
 
 /* task.c */
 void ei_task_execute(struct engine *engine, struct run *r);
+void ei_task_fill(struct engine *engine, struct run *r);
 /* Of an input with so many partitions: it was gathered or broadcast. */
 bool ei_task_reads_all(const Eider__V1__RunTask *m, const Eider__V1__ExchangeInput *in,
                        uint32_t partitions);
@@ -147,15 +151,27 @@ struct hot_lease;
 struct hot *ei_hot_create(void);
 /* The executor may have so much memory, and has so much: columns give way to what tasks need. */
 void ei_hot_limit(struct hot *h, uint64_t memory_bytes, uint64_t resident_bytes);
-/* NULL, which the next three take, too: nothing of this table is kept. */
+/* NULL, which the next four take, too: nothing of this table is kept. */
 struct hot_lease *ei_hot_lease(struct hot *h, const Eider__V1__StageSpec *spec,
                                const Eider__V1__TableInput *in, const Eider__V1__Split *split);
 /* Makes the table's view over columns in memory. False: the files have to be read. */
 bool ei_hot_bind(struct hot_lease *l, duckdb_connection c);
 /* The statement failed, as it needs columns that its text does not name: bind it again. */
 bool ei_hot_missed(const struct hot_lease *l);
-void ei_hot_leave(struct hot_lease *l, uint64_t cpu_us); /* that the statement took */
+/* Reads what tasks have read once, as far as there is free room. */
+void ei_hot_fill(struct hot_lease *l, duckdb_connection c);
+/* cpu_us: that the statement took. True: ei_hot_fill would have something to do. */
+bool ei_hot_leave(struct hot_lease *l, uint64_t cpu_us);
 void ei_hot_count(const struct hot_lease *l, Eider__V1__TaskStats *stats); /* of a bound one */
+
+/* fills.c; from the loop's thread. Begins as zeros. */
+struct fills {
+    Eider__V1__RunTask *tasks[256]; /* owned; the oldest first */
+    size_t count;
+};
+/* Of a run that is over: takes its message, if that has columns to fill, or still has. */
+void ei_fills_note(struct fills *f, struct run *over);
+struct run *ei_fills_next(struct fills *f); /* NULL: there is none */
 
 /* units.c. The caller frees *out, whose paths are the split's, and the name. */
 size_t ei_units_of(const Eider__V1__Split *split, Eider__V1__FileSlice **out);

@@ -22,6 +22,7 @@
 #define MEMO_BYTES (1u << 20)
 #define INTERRUPT_EVERY_MS 5 /* one that comes before its statement is lost: repeat */
 #define SAMPLE_EVERY_MS 100
+#define FILL_AFTER_MS 50 /* the next task of a query, or of a script, comes sooner */
 #define TRIM_AFTER_MS 500
 #define TRIM_ABOVE_BYTES (40u << 20) /* resident memory that an idle executor may keep */
 #define SLEEP_AFTER_MS 5000          /* after the trim: code pages go too */
@@ -39,8 +40,11 @@ struct executor {
     bool opening, trimmed;
     bool limiting; /* a work thread changes the memory limit */
     bool has_view, has_owner;
+    struct fills fills;
+    bool wants_cores;              /* for them, until a task comes */
+    uint32_t spare_cores, filling; /* filling: runs that are not stopped */
     uv_async_t finished;
-    uv_timer_t interrupt_timer, sample_timer, trim_timer;
+    uv_timer_t interrupt_timer, sample_timer, trim_timer, fill_timer;
 };
 
 /* ---- runs ---- */
@@ -102,6 +106,37 @@ static void trim(uv_timer_t *timer) {
     }
 }
 
+static void send_event(struct executor *x, Eider__V1__TaskEvent *event);
+static void interrupt_stopped(uv_timer_t *timer);
+
+static void want_cores(uv_timer_t *timer) {
+    struct executor *x = timer->data;
+    if (x->active_count > 0)
+        return;
+    x->wants_cores = true;
+    x->spare_cores = 0;
+    send_event(x, NULL);
+}
+
+/* As many fills run as there are cores for them. */
+static void settle_fills(struct executor *x) {
+    uint32_t cores = x->wants_cores && !x->database_bad && !x->opening ? x->spare_cores : 0;
+    for (struct run *r = x->active; r && x->filling > cores; r = r->next_active) {
+        if (r->kind != RUN_FILL || atomic_exchange(&r->stop, true))
+            continue;
+        x->filling--;
+        interrupt_stopped(&x->interrupt_timer);
+    }
+    for (struct run *r; x->filling < cores && (r = ei_fills_next(&x->fills)); x->filling++)
+        push(x, r);
+    if (x->active_count == 0 && x->fills.count > 0 && !x->wants_cores) {
+        uv_timer_start(&x->fill_timer, want_cores, FILL_AFTER_MS, 0);
+    } else if (x->active_count == 0 && x->fills.count == 0 && x->wants_cores) {
+        x->wants_cores = false;
+        send_event(x, NULL);
+    }
+}
+
 /* What is due when something ended or came. */
 static void settle(struct executor *x) {
     if (x->database_bad && x->active_count == 0 && !x->limiting)
@@ -113,6 +148,7 @@ static void settle(struct executor *x) {
             x->held_end = &x->held;
         push(x, r);
     }
+    settle_fills(x);
     if (x->active_count == 0) {
         ei_hot_limit(x->engine.hot, x->engine.memory_bytes, 0);
         uv_timer_stop(&x->sample_timer);
@@ -126,6 +162,7 @@ static void settle(struct executor *x) {
 static void send_event(struct executor *x, Eider__V1__TaskEvent *event) {
     Eider__V1__TaskFinished m = EIDER__V1__TASK_FINISHED__INIT;
     m.event = event;
+    m.wants_cores = x->wants_cores;
     m.cache_bytes = ei_cache_bytes(x->engine.cache);
     ei_conn_send(x->conn, &m.base);
 }
@@ -193,11 +230,15 @@ static void on_finished(uv_async_t *handle) {
             if (r->error.code == EI_INTERNAL)
                 x->database_bad = true;
             send_finished(x, r);
+        } else if (r->kind == RUN_FILL) {
+            x->trimmed = false;
+            x->filling -= !atomic_load(&r->stop);
         } else if (r->kind == RUN_OPEN) {
             opened(x, r);
         } else if (r->kind == RUN_SWEEP) {
             send_event(x, NULL);
         }
+        ei_fills_note(&x->fills, r);
         ei_run_destroy(r);
     }
     settle(x);
@@ -208,7 +249,7 @@ static void interrupt_stopped(uv_timer_t *timer) {
     struct executor *x = timer->data;
     bool any = false;
     for (struct run *r = x->active; r; r = r->next_active) {
-        if (r->kind != RUN_TASK || !atomic_load(&r->stop))
+        if (!atomic_load(&r->stop))
             continue;
         any = true;
         uv_mutex_lock(&r->lock);
@@ -315,11 +356,14 @@ static void set_limit(struct executor *x, uint64_t memory_bytes, uint64_t reques
 static void run_task(struct executor *x, const Eider__V1__RunTask *m) {
     if (!m->id || !m->spec)
         return;
+    x->wants_cores = false;
     if (m->spec->native_noop) {
         Eider__V1__TaskEvent event = EIDER__V1__TASK_EVENT__INIT;
         event.id = m->id;
         event.state = EIDER__V1__TASK_STATE__TASK_DONE;
         send_event(x, &event);
+        if (x->fills.count + x->filling > 0)
+            settle(x);
         return;
     }
     struct run *r = ei_run_create(RUN_TASK);
@@ -401,7 +445,9 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
     } else if (m->type == EI_MSG_EXECUTOR_LIMIT && x->slots) {
         set_limit(x, ((const Eider__V1__ExecutorLimit *)m->body)->memory_bytes, m->request);
     } else if (m->type == EI_MSG_SPARE_CORES && x->slots) {
-        ei_wide_lend(x->engine.wide, ((const Eider__V1__SpareCores *)m->body)->cores);
+        x->spare_cores = ((const Eider__V1__SpareCores *)m->body)->cores;
+        ei_wide_lend(x->engine.wide, x->spare_cores);
+        settle(x);
     } else if (m->type == EI_MSG_EXECUTOR_OWNER && x->slots) {
         take_owner(x, (const Eider__V1__ExecutorOwner *)m->body, m->request);
     } else if (m->type == EI_MSG_KEEP_CACHED && x->slots) {
@@ -438,7 +484,8 @@ static int start(struct executor *x) {
     uv_timer_init(&x->loop, &x->interrupt_timer);
     uv_timer_init(&x->loop, &x->sample_timer);
     uv_timer_init(&x->loop, &x->trim_timer);
-    x->finished.data = x;
+    uv_timer_init(&x->loop, &x->fill_timer);
+    x->finished.data = x->fill_timer.data = x;
     x->interrupt_timer.data = x->sample_timer.data = x->trim_timer.data = x;
     x->conn = ei_conn_from_fd(&x->loop, WORKER_FD, EI_ROLE_WORKER, &worker_events, x);
     return x->conn ? 0 : -1;

@@ -65,6 +65,9 @@ static void execute(struct slots *s, struct run *r) {
     case RUN_TASK:
         ei_task_execute(s->engine, r);
         break;
+    case RUN_FILL:
+        ei_task_fill(s->engine, r);
+        break;
     case RUN_OPEN:
         ei_engine_reopen(s->engine, r);
         break;
@@ -90,7 +93,7 @@ static void slot_main(void *arg) {
         unlink_run(&s->waiting, r);
         s->queued--;
         uv_mutex_unlock(&s->lock);
-        if (r->kind == RUN_TASK && !stays) {
+        if (r->m != NULL && !stays) {
             ei_view_stay();
             stays = true;
         }

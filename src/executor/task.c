@@ -167,10 +167,9 @@ static bool is_repeatable(const Eider__V1__StageSpec *spec) {
 
 static int bind_table(struct task *t, const Eider__V1__TableInput *in,
                       const Eider__V1__Split *split, struct ei_error *e) {
-    static const Eider__V1__Split NONE = EIDER__V1__SPLIT__INIT;
     struct engine *engine = t->engine;
     struct bound_table *b = &t->tables[t->table_count++];
-    *b = (struct bound_table){.input = in, .split = split != NULL ? split : &NONE};
+    *b = (struct bound_table){.input = in, .split = split};
     if (t->own == NULL)
         b->cached =
             ei_cache_bind(engine->cache, t->connection, in, b->split, 2 * engine->memory_bytes);
@@ -181,17 +180,21 @@ static int bind_table(struct task *t, const Eider__V1__TableInput *in,
     return bind_rows(t, b, e);
 }
 
-static int bind_tables(struct task *t, struct ei_error *e) {
+static int each_table(struct task *t,
+                      int (*take)(struct task *, const Eider__V1__TableInput *,
+                                  const Eider__V1__Split *, struct ei_error *),
+                      struct ei_error *e) {
+    static const Eider__V1__Split NONE = EIDER__V1__SPLIT__INIT;
     const Eider__V1__StageSpec *spec = t->m->spec;
     for (size_t i = 0; i < spec->n_tables; i++) {
         const Eider__V1__TableInput *in = spec->tables[i];
-        bool split = strcmp(in->name, spec->split_table) == 0;
-        if (bind_table(t, in, split ? t->m->split : NULL, e) != 0)
+        bool split = t->m->split != NULL && strcmp(in->name, spec->split_table) == 0;
+        if (take(t, in, split ? t->m->split : &NONE, e) != 0)
             return -1;
     }
     for (size_t i = 0; i < spec->n_whole_tables; i++) {
-        const Eider__V1__Split *files = i < spec->n_whole_splits ? spec->whole_splits[i] : NULL;
-        if (bind_table(t, spec->whole_tables[i], files, e) != 0)
+        const Eider__V1__Split *files = i < spec->n_whole_splits ? spec->whole_splits[i] : &NONE;
+        if (take(t, spec->whole_tables[i], files, e) != 0)
             return -1;
     }
     return 0;
@@ -241,7 +244,7 @@ static int bind_number(struct task *t, struct ei_error *e) {
     return rc;
 }
 
-static int bind_inputs(struct task *t, struct ei_error *e) {
+static int apply_settings(struct task *t, struct ei_error *e) {
     const Eider__V1__StageSpec *spec = t->m->spec;
     for (size_t i = 0; i < spec->n_settings; i++) {
         bool is_so =
@@ -249,7 +252,12 @@ static int bind_inputs(struct task *t, struct ei_error *e) {
         if (!is_so && ei_duck_run(t->connection, spec->settings[i], e) != 0)
             return -1;
     }
-    if (bind_number(t, e) != 0 || bind_tables(t, e) != 0)
+    return 0;
+}
+
+static int bind_inputs(struct task *t, struct ei_error *e) {
+    const Eider__V1__StageSpec *spec = t->m->spec;
+    if (apply_settings(t, e) != 0 || bind_number(t, e) != 0 || each_table(t, bind_table, e) != 0)
         return -1;
     for (size_t i = 0; i < spec->n_exchanges; i++) {
         if (stopped(t, e) || bind_exchange(t, spec->exchanges[i], &t->exchanges[i], e) != 0)
@@ -417,7 +425,7 @@ static void close_inputs(struct task *t, uint64_t cpu_us) {
     for (size_t i = 0; i < t->table_count; i++) {
         ei_duck_table_close(t->tables[i].files);
         ei_cache_leave(t->engine->cache, t->connection, t->tables[i].cached);
-        ei_hot_leave(t->tables[i].hot, cpu_us);
+        t->run->may_fill |= ei_hot_leave(t->tables[i].hot, cpu_us);
     }
 }
 
@@ -542,4 +550,27 @@ void ei_task_execute(struct engine *engine, struct run *r) {
     r->stats.wall_us = (uint64_t)(ei_now_us() - began_us);
     r->stats.cpu_us = ei_thread_cpu_us() - cpu_us + t.helpers_cpu_us;
     r->stats.starved_us = ei_thread_starved_us() - starved_us;
+}
+
+/* ---- afterwards ---- */
+static int fill_table(struct task *t, const Eider__V1__TableInput *in,
+                      const Eider__V1__Split *split, struct ei_error *e) {
+    if (stopped(t, e))
+        return -1;
+    struct hot_lease *l = ei_hot_lease(t->engine->hot, t->m->spec, in, split);
+    ei_hot_fill(l, t->connection);
+    (void)ei_hot_leave(l, 0);
+    return 0;
+}
+
+/* Nobody waits for it, and nobody hears of a failure. */
+void ei_task_fill(struct engine *engine, struct run *r) {
+    struct task t = {.engine = engine, .run = r, .m = r->m};
+    if (ei_duck_connect(engine->duck, &t.connection, &r->error) != 0)
+        return;
+    set_connection(r, t.connection);
+    if (apply_settings(&t, &r->error) == 0)
+        (void)each_table(&t, fill_table, &r->error);
+    set_connection(r, NULL);
+    duckdb_disconnect(&t.connection);
 }

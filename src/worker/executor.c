@@ -281,6 +281,7 @@ static void on_message(struct ei_conn *c, void *data, const struct ei_message *m
         return;
     const Eider__V1__TaskFinished *body = (const Eider__V1__TaskFinished *)m->body;
     x->cache_bytes = body->cache_bytes;
+    ei_spare_wanted(x, body->wants_cores);
     if (!body->event || !body->event->id)
         return;
     struct attempt *a = ei_worker_attempt_find(w, ei_worker_id(body->event->id));

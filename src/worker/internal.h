@@ -163,6 +163,7 @@ struct executor {
     struct attempt_list running;
     size_t slots_used, noops, wide_ones;
     uint32_t spare_cores; /* as it was told last */
+    bool wants_cores;     /* as in TaskFinished */
     uint64_t cache_bytes; /* of tables that it keeps, at the last word */
     /* Its memory limit: the most and the least that may be in force, what was sent last, and what
      * its tasks claim. */
@@ -184,7 +185,7 @@ struct pool {
     const struct executor *claimant; /* the next task's, if that lacks memory, and with it: */
     uint64_t claimant_bytes;
     uint64_t oom_kills; /* the kernel's count when last looked at */
-    size_t slots_used, wide_ones;
+    size_t slots_used;
     uint64_t memory_claimed; /* by what runs in all of them */
     uv_timer_t timer;        /* the next thing that is due */
 };
@@ -331,6 +332,7 @@ struct worker {
 
 /* spare.c */
 bool ei_spare_is_worth_it(const struct attempt *a); /* whose inputs are there */
+void ei_spare_wanted(struct executor *x, bool wants);
 void ei_spare_tell(struct worker *w);
 
 /* main.c */

@@ -164,7 +164,7 @@ void ei_pool_enter(struct executor *x, struct attempt *a) {
     x->slots_used += !ei_worker_is_noop(a);
     pool->slots_used += !ei_worker_is_noop(a);
     x->wide_ones += a->may_be_wide;
-    pool->wide_ones += a->may_be_wide;
+    x->wants_cores = false;
     x->memory_claimed += memory;
     pool->memory_claimed += memory;
 }
@@ -179,7 +179,6 @@ void ei_pool_leave(struct attempt *a) {
     x->slots_used -= !ei_worker_is_noop(a);
     pool->slots_used -= !ei_worker_is_noop(a);
     x->wide_ones -= a->may_be_wide;
-    pool->wide_ones -= a->may_be_wide;
     x->memory_claimed -= memory;
     pool->memory_claimed -= memory;
     if (x->running.count == 0) {

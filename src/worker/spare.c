@@ -1,4 +1,5 @@
-/* Cores that no task has are lent to tasks that can use several threads (../executor/wide.c). The
+/* Cores that no task has are lent to tasks that can use several threads (../executor/wide.c), or
+ * else to executors that fill hot columns between their tasks (../executor/fills.c). The
  * scheduler does not know: it gives them away as free ones, and they are taken back at once. */
 #include "base/mem.h"
 #include "worker/internal.h"
@@ -29,20 +30,31 @@ static uint32_t cores_left(const struct worker *w) {
     return used < w->o.cores ? w->o.cores - (uint32_t)used : 0;
 }
 
+void ei_spare_wanted(struct executor *x, bool wants) {
+    x->wants_cores = wants && x->running.count == 0;
+    if (!x->wants_cores)
+        return;
+    x->spare_cores = UINT32_MAX; /* it waits for a word, even for the last one */
+    ei_spare_tell(x->worker);
+}
+
 /* In equal parts; what is left over goes to the first. */
 void ei_spare_tell(struct worker *w) {
-    if (w->pool.wide_ones == 0)
-        return;
-    uint32_t left = cores_left(w), takers = 0;
-    for (const struct executor *x = w->pool.first; x; x = x->next)
-        takers += x->wide_ones > 0;
-    for (struct executor *x = w->pool.first; x && takers > 0; x = x->next) {
-        if (x->wide_ones == 0)
-            continue;
+    uint32_t wide = 0, filling = 0;
+    for (const struct executor *x = w->pool.first; x; x = x->next) {
+        wide += x->wide_ones > 0;
+        filling += x->wants_cores;
+    }
+    uint32_t takers = wide > 0 ? wide : filling, left = takers > 0 ? cores_left(w) : 0;
+    for (struct executor *x = w->pool.first; x; x = x->next) {
         Eider__V1__SpareCores m = EIDER__V1__SPARE_CORES__INIT;
-        m.cores = (left + takers - 1) / takers;
-        left -= m.cores;
-        takers--;
+        if (x->wide_ones == 0 && !x->wants_cores)
+            continue;
+        if (takers > 0 && (wide == 0 || x->wide_ones > 0)) {
+            m.cores = (left + takers - 1) / takers;
+            left -= m.cores;
+            takers--;
+        }
         if (m.cores != x->spare_cores && x->conn != NULL)
             ei_conn_send(x->conn, &m.base);
         x->spare_cores = m.cores;

@@ -361,6 +361,14 @@ class Cluster:
             found += children(pid)
         return found
 
+    def wait_until_quiet(self):
+        """Executors fill hot columns when they have had no task for 50 ms."""
+        def quiet():
+            before = sum(map(cpu_seconds, self.executors()))
+            time.sleep(0.15)
+            return sum(map(cpu_seconds, self.executors())) == before
+        wait_until(quiet, 300, "no executor works")
+
     def recorded(self):
         try:
             with open(os.path.join(self.directory, "cluster.json"), encoding="utf-8") as f:

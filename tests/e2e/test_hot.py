@@ -4,7 +4,7 @@ import re
 import time
 from unittest import mock
 
-from harness import Cluster, main, oracle, oracle_run, temporary, wait_until
+from harness import Cluster, main, oracle, oracle_run, process_text, temporary, wait_until
 
 os.environ["EIDER_RECALL_MB"] = "0"  # test_recall.py has that
 CLUSTER = None
@@ -34,6 +34,10 @@ def kept(query, cluster=None):
     return sum(map(int, re.findall(r"kept: (\d+) rows", figures(query, cluster))))
 
 
+def bytes_read():
+    return sum(int(process_text(pid, "io").split()[1]) for pid in CLUSTER.executors())
+
+
 def heat(query):
     wait_until(lambda: kept(query) == ROWS, 20, f"all rows come from memory: {query}")
 
@@ -52,6 +56,28 @@ def test_other_queries_find_the_columns():
     assert kept(f"SELECT sum(wide), max(text) FROM '{path}'") == 0
     heat(f"SELECT sum(wide), max(text) FROM '{path}'")
     assert kept(f"SELECT min(text) FROM '{path}' WHERE wide % 3 = 1") == ROWS
+
+
+def test_a_pause_fills_what_one_query_has_read():
+    path = made("paused.parquet", options="(ROW_GROUP_SIZE 30000)")
+    query = f"SELECT sum(hash(wide, text)) AS s FROM '{path}'"
+    time.sleep(2.1)  # younger files are never kept
+    assert kept(query) == 0
+    CLUSTER.wait_until_quiet()
+    before = bytes_read()
+    assert kept(query) == ROWS
+    assert bytes_read() - before < os.path.getsize(path) / 100
+    CLUSTER.check_against_oracle(query)
+
+
+def test_queries_between_fills_are_right():
+    path = made("between.parquet", f"FROM ({KINDS}), range(8)", "(ROW_GROUP_SIZE 100000)")
+    time.sleep(2.1)
+    for pause, column in zip(range(45, 110, 5), COLUMNS.split(", ")):  # fills begin after 50 ms, and are stopped
+        query = f"SELECT sum(hash({column}, id)) AS s FROM '{path}'"
+        first = CLUSTER.csv(query)
+        time.sleep(pause / 1000)
+        assert CLUSTER.csv(query) == first == CLUSTER.csv(query) == oracle(query), column
 
 
 def test_columns_that_the_text_does_not_name():
