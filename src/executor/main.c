@@ -34,10 +34,10 @@ struct executor {
     struct slots *slots;          /* NULL until set up */
     uint64_t setup_request;       /* to be answered when the database is open; 0 = done */
     struct run *active;           /* in the slots' queue or in a slot */
-    struct run *held, **held_end; /* wait until the database is open again */
+    struct run *held, **held_end; /* wait until the database is ready again */
     size_t active_count;
     bool database_bad; /* an internal error: reopen before anything else runs */
-    bool opening, trimmed;
+    bool opening, trimming, trimmed;
     bool limiting; /* a work thread changes the memory limit */
     bool has_view, has_owner;
     struct fills fills;
@@ -71,6 +71,11 @@ static void open_database(struct executor *x) {
     push(x, ei_run_create(RUN_OPEN));
 }
 
+/* While it is trimmed it has two threads, which would mix the rows of a task. */
+static bool is_ready(const struct executor *x) {
+    return !x->database_bad && !x->opening && !x->trimming;
+}
+
 static void hold(struct executor *x, struct run *r) {
     r->next = NULL;
     *x->held_end = r;
@@ -101,7 +106,7 @@ static void trim(uv_timer_t *timer) {
     if (x->trimmed) {
         ei_drop_idle_memory();
     } else {
-        x->trimmed = true;
+        x->trimming = x->trimmed = true;
         push(x, ei_run_create(RUN_TRIM));
     }
 }
@@ -120,7 +125,7 @@ static void want_cores(uv_timer_t *timer) {
 
 /* As many fills run as there are cores for them. */
 static void settle_fills(struct executor *x) {
-    uint32_t cores = x->wants_cores && !x->database_bad && !x->opening ? x->spare_cores : 0;
+    uint32_t cores = x->wants_cores && is_ready(x) ? x->spare_cores : 0;
     for (struct run *r = x->active; r && x->filling > cores; r = r->next_active) {
         if (r->kind != RUN_FILL || atomic_exchange(&r->stop, true))
             continue;
@@ -141,7 +146,7 @@ static void settle_fills(struct executor *x) {
 static void settle(struct executor *x) {
     if (x->database_bad && x->active_count == 0 && !x->limiting)
         open_database(x);
-    while (x->held && !x->database_bad && !x->opening) {
+    while (x->held && is_ready(x)) {
         struct run *r = x->held;
         x->held = r->next;
         if (!x->held)
@@ -235,6 +240,8 @@ static void on_finished(uv_async_t *handle) {
             x->filling -= !atomic_load(&r->stop);
         } else if (r->kind == RUN_OPEN) {
             opened(x, r);
+        } else if (r->kind == RUN_TRIM) {
+            x->trimming = false;
         } else if (r->kind == RUN_SWEEP) {
             send_event(x, NULL);
         }
@@ -368,10 +375,10 @@ static void run_task(struct executor *x, const Eider__V1__RunTask *m) {
     }
     struct run *r = ei_run_create(RUN_TASK);
     r->m = ei_message_copy(&m->base);
-    if (x->database_bad || x->opening)
-        hold(x, r);
-    else
+    if (is_ready(x))
         push(x, r);
+    else
+        hold(x, r);
     settle(x);
 }
 
