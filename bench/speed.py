@@ -80,7 +80,7 @@ def unsplit(report: Any, options: Any) -> None:
     """Queries whose work is that of one task, on one worker with both cores."""
     suite = suites.tpch_at(options.data, 1)._replace(queries=suites.UNSPLIT)
     with systems.duckdb(suite) as one, systems.eider(suite, cores=2) as wide, systems.eider(suite) as narrow:
-        times = contest(suite.queries, {"DuckDB": one, "Eider": wide, "Eider, no free core": narrow}, min(options.runs, 5))
+        times = contest(suite.queries, {"DuckDB": one, "Eider": wide, "Eider, narrow": narrow}, min(options.runs, 5))
     theirs, ours, alone = map(repeated, times.values())
     report.add("queries of one task, with a free core: to an open DuckDB", sum(ours) / sum(theirs), "x", 1.3)
     report.add("  the worst one", max(a / b for a, b in zip(ours, theirs)), "x", 1.3)

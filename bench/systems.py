@@ -48,7 +48,7 @@ def command_of(cluster: Any, suite: Suite, program: str = EIDER) -> Ask:
 def eider(suite: Suite, cores: int = 1, pauses: bool = True, **environment: str) -> Iterator[Ask]:
     """With pauses it fills hot columns behind a new query, as it does while a person reads the answer. Without, it
     would do so while the next system is measured."""
-    def ask(sql: str) -> tuple[float, Rows]:
+    def ask(sql: str) -> tuple[float, Optional[Rows]]:
         answer = command(sql)
         asked[sql] += 1
         if pauses and asked[sql] <= 2:

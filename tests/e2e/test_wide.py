@@ -98,7 +98,8 @@ def test_line_ends_in_quotes():
     """What follows them looks like a record: DuckDB's own cuts go wrong."""
     folder = temporary()
     for part in range(3):
-        oracle_run(over(f"COPY (SELECT id, t || e',\\n7,' || t AS t FROM ROWS WHERE g % 3 = {part}) TO '{folder}/{part}.csv'"))
+        select = f"SELECT id, t || e',\\n7,' || t AS t FROM ROWS WHERE g % 3 = {part}"
+        oracle_run(over(f"COPY ({select}) TO '{folder}/{part}.csv'"))
     told = "auto_detect=false, header=true, columns={'id': 'BIGINT', 't': 'TEXT'}, ignore_errors=true"
     for name, remainders in (("*", (0, 1, 2)), ("0", (0,))):
         ids = [i for i in range(700000) if i % 7 % 3 in remainders]
