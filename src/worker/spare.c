@@ -13,7 +13,8 @@ bool ei_spare_is_worth_it(const struct attempt *a) {
     for (size_t i = 0; i < spec->n_whole_splits; i++)
         for (size_t k = 0; k < spec->whole_splits[i]->n_slices; k++)
             bytes += spec->whole_splits[i]->slices[k]->file_size;
-    for (const struct input *in = a->inputs; in < a->inputs + a->input_count; in++) {
+    for (size_t i = 0; i < a->input_count; i++) {
+        const struct input *in = &a->inputs[i];
         const Eider__V1__Output *from = ei_worker_source_output(a->stage, in->producer, in->task);
         bytes += from != NULL ? from->file_bytes : 0;
     }
