@@ -103,7 +103,7 @@ def test_line_ends_in_quotes():
     told = "auto_detect=false, header=true, columns={'id': 'BIGINT', 't': 'TEXT'}, ignore_errors=true"
     for name, remainders in (("*", (0, 1, 2)), ("0", (0,))):
         ids = [i for i in range(700000) if i % 7 % 3 in remainders]
-        for options in ("", ", parallel=true", ", ignore_errors=true", ", filename=true", ", " + told):
+        for options in ("", ", parallel=true", ", ignore_errors=true", ", null_padding=true", ", " + told):
             for first in ("id", "#1"):  # split, and whole
                 query = f"SELECT count(*), sum({first}), sum(length(t)) FROM read_csv('{folder}/{name}.csv'{options})"
                 assert CLUSTER.csv(query)[1] == [(str(len(ids)), str(sum(ids)), str(len(ids) * 68))], query

@@ -89,7 +89,7 @@ static void test_csv_options(void **state) {
         {"read_csv", "'x.csv'", "ignore_errors", "true", NULL, NULL},
         {"read_csv", "'x.csv'", "skip", "2", NULL, NULL},
         {"read_csv", "'x.csv'", "filename", "true", NULL, NULL},
-        {"read_csv", "'x.csv'", "null_padding", "true", NULL, NULL},
+        {"read_csv", "'x.csv'", "null_padding", "true", "parallel", "false"}, /* as tasks read */
         {"read_csv", "'x.csv'", "quote", "''", NULL, NULL},
         {"read_csv", "'x.csv'", "delim", "'|'", NULL, NULL},
         {"read_csv", "'x.csv'", "delim", "', '", NULL, NULL},
