@@ -10,6 +10,7 @@ from test_zookeeper import free_port
 
 PYTHON = os.path.join(HERE, "build", "spark", "bin", "python")
 os.environ.update(PYSPARK_PYTHON=PYTHON, SPARK_LOCAL_IP="127.0.0.1")
+os.environ["SPARK_TESTING"] = "1"  # Apache Spark then takes a free port: a cluster here may have the usual one
 
 
 def printed(address):
