@@ -32,9 +32,10 @@ static bool look(duckdb_connection c, const Eider__V1__StageSpec *spec, uint64_t
     ei_buf_sql_ident(&sql, spec->split_table);
     ei_buf_puts(&sql, " AS (FROM temp.main.");
     ei_buf_sql_ident(&sql, spec->split_table);
+    /* With a constant limit DuckDB reads Parquet twice, and joins and sorts by rows' numbers. */
     ei_buf_printf(&sql,
-                  " LIMIT %d) SELECT sum(n), count(*), count_if(n = 1), count_if(n = 2) FROM "
-                  "(SELECT count(*) AS n FROM (%s) GROUP BY hash(#1",
+                  " LIMIT (SELECT %d)) SELECT sum(n), count(*), count_if(n = 1), count_if(n = 2) "
+                  "FROM (SELECT count(*) AS n FROM (%s) GROUP BY hash(#1",
                   SAMPLE_ROWS, spec->ungrouped_sql);
     for (uint32_t i = 2; i <= spec->group_columns; i++)
         ei_buf_printf(&sql, ", #%u", i);
