@@ -334,6 +334,7 @@ int ei_gateway_main(int argc, char **argv) {
         (void)uv_signal_start(signals[i], on_stop, numbers[i]);
     }
     ei_master_link_start(&g);
+    ei_query_host_warm(g.queries);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ei_query_host_close(g.queries);
     ei_spark_door_close(g.spark);

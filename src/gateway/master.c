@@ -44,7 +44,6 @@ static void on_heartbeat(uv_timer_t *timer) {
     if (!g->registered)
         return;
     ei_deeds_tell(g);
-    ei_query_host_warm(g->queries);
     ei_log_rotate();
     Eider__V1__Heartbeat beat = EIDER__V1__HEARTBEAT__INIT;
     Eider__V1__DiskUse log = EIDER__V1__DISK_USE__INIT, *list[] = {&log};

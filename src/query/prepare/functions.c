@@ -1,6 +1,6 @@
 /* What the planner must know of DuckDB's functions: which aggregate, and which are volatile; and
- * its keywords. DuckDB takes 20 ms to list them, so they are listed when the first statement asks,
- * or with the first heartbeat; lanes that ask meanwhile wait. */
+ * its keywords. DuckDB takes 20 ms to list them, so that is done beside the gateway's start;
+ * lanes that ask meanwhile wait. */
 #include "query/engine.h"
 
 #include "base/mem.h"
@@ -113,8 +113,6 @@ static void on_known(uv_work_t *work, int status) {
 }
 
 void ei_functions_prepare(struct ei_functions *f) {
-    if (f->work.data != NULL)
-        return;
     f->work.data = f;
     (void)uv_queue_work(f->host->loop, &f->work, on_work, on_known);
 }
