@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "duck/errors.h"
+#include "text/sql.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -40,15 +41,31 @@ void ei_views_register(struct ei_duck_engine *engine) {
     ei_duck_find_tables(engine, replace_table);
 }
 
+/* main.f( is how DuckDB prints calls like EXTRACT and [1, 2]. */
+static bool is_call(const char *behind_schema) {
+    const char *p = behind_schema + 1;
+    char *name = *behind_schema == '.' ? ei_sql_name(&p) : NULL;
+    bool call = name != NULL && *p == '(';
+    free(name);
+    return call;
+}
+
+static bool names_schema(const char *sql, const char *schema) {
+    for (const char *at = sql; (at = strcasestr(at, schema)) != NULL; at++)
+        if (ei_sql_is_word(sql, at, strlen(schema)) && !is_call(at + strlen(schema)))
+            return true;
+    return false;
+}
+
 /* A noted view is in no schema. But main.t.x asks for one, COLUMNS(*) names its results by it, and
  * DuckDB's own views list the catalogue, and are found first. */
 static bool may_need_catalogue(const char *sql) {
-    static const char *const WORDS[] = {"main",    "temp", "columns", "schema",
-                                        "duckdb_", "pg_",  "pragma_", "sqlite_"};
-    for (size_t i = 0; i < EI_ARRAY_LEN(WORDS); i++)
-        if (strcasestr(sql, WORDS[i]) != NULL)
+    static const char *const PARTS[] = {"columns", "schema",  "duckdb_",
+                                        "pg_",     "pragma_", "sqlite_"};
+    for (size_t i = 0; i < EI_ARRAY_LEN(PARTS); i++)
+        if (strcasestr(sql, PARTS[i]) != NULL)
             return true;
-    return false;
+    return names_schema(sql, "main") || names_schema(sql, "temp");
 }
 
 void ei_views_begin(duckdb_connection c, const char *sql) {

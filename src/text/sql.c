@@ -161,6 +161,10 @@ const char *ei_sql_token(const char *p, bool *text) {
     return end;
 }
 
+bool ei_sql_is_word(const char *text, const char *at, size_t len) {
+    return (at == text || !word_char(at[-1])) && !word_char(at[len]);
+}
+
 char *ei_sql_inside(const char **p) {
     const char *begin = *p + 1, *at = begin;
     int depth = 1;

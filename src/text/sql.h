@@ -21,6 +21,8 @@ const char *ei_sql_find_before(const char *p, const char *words, const char *end
 /* Behind the word or the text in quotes that begins at p, or else the character. *text: it is a
  * text, not a name. */
 const char *ei_sql_token(const char *p, bool *text);
+/* Are the `len` bytes at `at` in `text` no part of a longer word? */
+bool ei_sql_is_word(const char *text, const char *at, size_t len);
 bool ei_sql_end(const char *p);       /* nothing follows but space and a semicolon */
 bool ei_sql_is_values(const char *p); /* VALUES (...), (...) of constants alone */
 /* Length of the first SQL statement in text, up to but without its semicolon; *next is where the

@@ -202,6 +202,7 @@ def test_a_split_of_a_files_end_and_a_whole_file_keeps_their_order():
 def test_a_text_that_speaks_of_a_tables_schema_has_real_views():
     CLUSTER.sql(f"CREATE OR REPLACE EXTERNAL TABLE few AS FROM '{made('few-rows.parquet', 'FROM range(9) t(i)')}'")
     assert CLUSTER.csv("SELECT sum(main.few.i) FROM few")[1][0][0] == "36"
+    assert CLUSTER.csv('SELECT max(abs(main.few.i)), max("main".few.i), max([i][1]) FROM few')[1] == [("8",) * 3]
     assert CLUSTER.csv("SELECT count(*) FROM information_schema.tables, few WHERE table_name = 'few'")[1][0][0] == "9"
 
 

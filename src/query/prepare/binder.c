@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "os/os.h"
 #include "plan/tree.h"
+#include "text/sql.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -120,13 +120,9 @@ bool ei_binder_has_column(const struct ei_binder *b, const char *name) {
     return false;
 }
 
-static bool is_in_word(char c) {
-    return isalnum((unsigned char)c) || c == '_';
-}
-
 static bool has_word(const char *sql, const char *word) {
     for (const char *at = sql; (at = strcasestr(at, word)) != NULL; at++)
-        if ((at == sql || !is_in_word(at[-1])) && !is_in_word(at[strlen(word)]))
+        if (ei_sql_is_word(sql, at, strlen(word)))
             return true;
     return false;
 }
