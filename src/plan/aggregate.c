@@ -219,7 +219,7 @@ int ei_plan_aggregate_send(struct ei_plan_ctx *ctx, struct ei_plan_block *b, str
         if (ei_plan_hashable(schema.columns[i].type))
             keys[key_count++] = (uint32_t)i;
     ei_plan_schema_release(&schema);
-    uint32_t partitions = ei_plan_partitions(ctx, first->rows);
+    uint32_t partitions = ei_plan_partitions_up_to(ctx, first->rows, b->base.rows);
     bool gather = key_count == 0 || a->sets || b->has_window || partitions == 1;
     status = ei_plan_close(ctx, first,
                            gather ? EIDER__V1__DISTRIBUTION__DISTRIBUTION_GATHER

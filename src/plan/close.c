@@ -182,8 +182,10 @@ static Eider__V1__StageSpec *new_spec(struct ei_plan_ctx *ctx, const struct ei_p
     uint64_t rows = ctx->env->partition_rows;
     if (f->spread == EI_PLAN_HASH && !fixed)
         spec->divide_bytes = rows == 0 ? DIVIDE_BYTES : rows * DIVIDE_ROW_BYTES;
-    if (f->spread == EI_PLAN_HASH && rows == 0)
+    if (f->spread == EI_PLAN_HASH && rows == 0) {
         spec->coalesce_bytes = COALESCE_BYTES;
+        spec->round_tasks = ctx->env->slots;
+    }
     return spec;
 }
 

@@ -8,6 +8,12 @@
 /* Below this many rows a task its own start costs more than it saves. */
 #define ROWS_A_PARTITION 50000
 #define PARTITIONS_MAX 128 /* unless there are more slots */
+/* A hash table of so many rows is built in two thirds of the time for a row that one of a million
+ * takes, in memory that the task before has used. But sending rows to many partitions costs, too.
+ */
+#define QUICK_ROWS 200000
+#define QUICK_ROUNDS_MAX 4u
+#define QUICK_PARTITIONS_MAX 32u
 
 void ei_plan_schema_release(struct ei_plan_schema *s) {
     for (size_t i = 0; i < s->count; i++) {
@@ -333,12 +339,19 @@ int ei_plan_parse_expression(struct ei_plan_ctx *ctx, const char *sql, struct js
     return EI_PLAN_OK;
 }
 
-uint32_t ei_plan_partitions(const struct ei_plan_ctx *ctx, uint64_t rows) {
+uint32_t ei_plan_partitions_up_to(const struct ei_plan_ctx *ctx, uint64_t rows, uint64_t most) {
     uint64_t size = ctx->env->partition_rows > 0 ? ctx->env->partition_rows : ROWS_A_PARTITION;
     uint64_t wanted = rows / size + 1;
     uint64_t slots = ctx->env->slots == 0 ? 1 : ctx->env->slots;
     uint64_t rounds = EI_MIN(rows / EI_PLAN_CACHED_ROWS, PARTITIONS_MAX) / slots;
-    return (uint32_t)EI_MIN(wanted, slots * EI_MAX(rounds, 1u));
+    uint64_t quick = EI_MIN(most / QUICK_ROWS, QUICK_PARTITIONS_MAX) / slots;
+    if (wanted < slots || wanted == 1)
+        return (uint32_t)wanted;
+    return (uint32_t)(slots * EI_MAX(EI_MAX(rounds, 1u), EI_MIN(quick, QUICK_ROUNDS_MAX)));
+}
+
+uint32_t ei_plan_partitions(const struct ei_plan_ctx *ctx, uint64_t rows) {
+    return ei_plan_partitions_up_to(ctx, rows, rows);
 }
 
 /* One list: types whose equal values have one representation. Floats (-0.0, NaN), intervals

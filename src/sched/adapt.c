@@ -8,6 +8,7 @@
 #define SKEW_FACTOR 4u /* times the median of the input's partitions, to be divided */
 #define SKEW_TOLD 2u   /* times the median of all bytes, to be called large */
 #define PIECES_MAX 256u
+#define LATER_FACTOR 3u /* times coalesce_bytes: a task of a further round gains no core */
 
 void ei_adapt_layout_release(struct ei_adapt_layout *l) {
     free(l->tasks);
@@ -148,6 +149,13 @@ static void group(struct plan *p, uint32_t first, uint32_t end, uint32_t tasks) 
     *add(p, 1) = (struct ei_adapt_task){begin, end - begin, EI_ADAPT_ALL, 0, 0};
 }
 
+static uint64_t tasks_worth(const struct ei_adapt_order *o, uint64_t bytes) {
+    uint64_t tasks = bytes / o->coalesce_bytes + (bytes % o->coalesce_bytes > 0);
+    if (o->round_tasks == 0 || tasks <= o->round_tasks)
+        return tasks;
+    return EI_MAX(tasks / LATER_FACTOR / o->round_tasks, UINT64_C(1)) * o->round_tasks;
+}
+
 /* Between the divided partitions, each run gets its part of the tasks. */
 static void lay_out(struct plan *p) {
     const struct ei_adapt_order *o = p->o;
@@ -159,7 +167,7 @@ static void lay_out(struct plan *p) {
     }
     uint64_t tasks = EI_MIN(EI_MAX(o->tasks, 1u), plain);
     if (o->coalesce_bytes > 0)
-        tasks = EI_MIN(tasks, rest / o->coalesce_bytes + (rest % o->coalesce_bytes > 0));
+        tasks = EI_MIN(tasks, tasks_worth(o, rest));
     for (uint32_t i = 0; i < o->partitions;) {
         if (p->pieces[i] > 0) {
             p->parts[i] = divide(p, i);

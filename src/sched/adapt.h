@@ -21,6 +21,7 @@ struct ei_adapt_order {
     uint32_t input_count, partitions;
     uint32_t tasks;          /* as ordered: no more without a division */
     uint64_t coalesce_bytes; /* less than this is no task of its own; 0 = as many as ordered */
+    uint32_t round_tasks;    /* that run at once; more come in whole rounds. 0 = not known */
     uint64_t
         divide_bytes; /* of a partition of one input: up to this it is never divided; 0 = none */
     bool keyed;       /* the inputs' rows can be told apart by the hash of their keys */

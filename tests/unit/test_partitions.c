@@ -104,6 +104,26 @@ static void test_groups(void **state) {
     ei_adapt_layout_release(&w.layout);
 }
 
+static void test_rounds(void **state) {
+    (void)state;
+    static const struct {
+        uint64_t bytes; /* of each partition */
+        uint32_t tasks;
+    } CASES[] = {{10, 1}, {20, 2}, {100, 2}, {150, 4}, {200, 4}, {230, 6}, {9000, 8}};
+    for (size_t k = 0; k < EI_ARRAY_LEN(CASES); k++) {
+        struct world w;
+        begin(&w, 8, 1);
+        for (uint32_t i = 0; i < 8; i++)
+            put(&w, 0, 0, i, CASES[k].bytes);
+        w.order.coalesce_bytes = 100;
+        w.order.round_tasks = 2;
+        decide(&w);
+        assert_int_equal(w.layout.task_count, CASES[k].tasks);
+        assert_read_once(&w);
+        ei_adapt_layout_release(&w.layout);
+    }
+}
+
 /* One key has most rows; the sizes are spread over the producer's tasks. */
 static void skewed(struct world *w) {
     begin(w, 8, 2);
@@ -170,6 +190,7 @@ static void test_everything_once(void **state) {
         begin(&w, 1 + (uint32_t)ei_rng_below(&rng, MOST), 1 + (uint32_t)ei_rng_below(&rng, 2));
         w.order.tasks = 1 + (uint32_t)ei_rng_below(&rng, w.order.partitions);
         w.order.coalesce_bytes = ei_rng_below(&rng, 3) * 1000;
+        w.order.round_tasks = (uint32_t)ei_rng_below(&rng, 4);
         w.order.divide_bytes = ei_rng_below(&rng, 3) * 500;
         w.order.keyed = ei_rng_below(&rng, 2) == 0;
         for (uint32_t i = 0; i < w.order.input_count; i++) {
@@ -229,7 +250,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_groups),       cmocka_unit_test(test_skew),
         cmocka_unit_test(test_other_side),   cmocka_unit_test(test_everything_once),
-        cmocka_unit_test(test_halves_agree),
+        cmocka_unit_test(test_halves_agree), cmocka_unit_test(test_rounds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

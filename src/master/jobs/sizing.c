@@ -185,6 +185,7 @@ static void lay_out(struct ei_job *job, uint32_t id, uint32_t partitions) {
                                    .partitions = partitions,
                                    .tasks = s->tasks,
                                    .coalesce_bytes = s->coalesce_bytes,
+                                   .round_tasks = s->round_tasks,
                                    .keyed = is_keyed(job, s),
                                    .divide_bytes = s->divide_bytes};
     ei_adapt_partitions(&order, &stage->layout);
