@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define MIXED_ENDS "its lines do not all end in the same way"
+#define COMMENTS "it has comments"
 #define SNIFFED_FILES_MAX 64
 #define DUCKDB_LOOKS_BYTES (64u << 20) /* it looks at some 20 MB a second */
 
@@ -124,8 +125,9 @@ static void read_dialect(const struct ei_rows *r, struct ei_csv_sniffed *s) {
     d->double_quote = escape == d->quote && d->quote != 0;
     if (s->unclear == NULL && escape != 0 && escape != d->quote)
         s->unclear = "its quotes are escaped with a character of its own";
+    s->comments = comment == '#';
     if (s->unclear == NULL && comment != 0)
-        s->unclear = "it has comments";
+        s->unclear = COMMENTS;
     if (s->unclear == NULL &&
         (d->delimiter == 0 || d->delimiter == '\n' || d->delimiter == '\r' || d->delimiter == '"'))
         s->unclear = "its delimiter is unusual";
@@ -458,6 +460,15 @@ static int see_again(struct ei_facts *f, const struct ei_csv_layout *layout, str
     return see(f, layout, s, e);
 }
 
+static int check_comments(struct ei_facts *f, struct ei_csv_layout *layout, struct seen *s,
+                          struct ei_error *e) {
+    size_t i = 0;
+    while (i < s->sniffed_count && !s->sniffed[i].comments)
+        i++;
+    int rc = ei_facts_csv_comments(f, &s->sniffed[i % s->sniffed_count], layout, e);
+    return rc == 1 ? see_again(f, layout, s, e) : rc;
+}
+
 /* Types that were guessed from the first lines must hold for all of them. */
 static int check_types(struct ei_facts *f, struct ei_csv_layout *layout, struct seen *s,
                        struct ei_error *e) {
@@ -468,7 +479,8 @@ static int check_types(struct ei_facts *f, struct ei_csv_layout *layout, struct 
         unclear = s->of[i] == NULL ? "not looked at" : s->of[i]->unclear;
     if (unclear == NULL && ei_facts_csv_types(f, &s->columns, s->of, &unclear, e) != 0)
         return -1;
-    if (unclear != NULL && layout->quotes) { /* then " may be a character like others */
+    if (unclear != NULL && layout->quotes && strcmp(unclear, COMMENTS) != 0) {
+        /* then " may be a character like others */
         layout->quotes = false;
         ei_facts_csv_set_hints(f, layout);
         return see_again(f, layout, s, e) != 0 ? -1 : check_types(f, layout, s, e);
@@ -651,6 +663,8 @@ int ei_facts_csv(struct ei_facts *f, struct ei_error *e) {
     int rc = ei_facts_csv_hints(f, &layout, e);
     if (rc == 0)
         rc = see_files(f, &layout, &seen, e);
+    if (rc == 0)
+        rc = check_comments(f, &layout, &seen, e);
     if (rc == 0 && is_union(f, &seen)) {
         ei_buf_puts(&f->hints, ", union_by_name=true");
         rc = see_again(f, &layout, &seen, e);

@@ -13,7 +13,7 @@
 #define VALUE_MAX 40
 #define END_BYTES 4096
 
-static void add(struct ei_facts *f, const char *column, struct ei_buf *sentence) {
+void ei_facts_add_doubt(struct ei_facts *f, const char *column, struct ei_buf *sentence) {
     struct ei_table_facts *t = f->out;
     t->doubts = ei_realloc(t->doubts, (t->doubt_count + 1) * sizeof *t->doubts);
     t->doubts[t->doubt_count++] =
@@ -34,7 +34,7 @@ static void add_column(struct ei_facts *f, const char *name, const struct ei_csv
     }
     ei_buf_puts(&b, dates ? "; read_csv's dateformat='%d/%m/%Y' says how dates are written"
                           : "; read_csv's nullstr= or thousands= may read it, or try_cast");
-    add(f, name, &b);
+    ei_facts_add_doubt(f, name, &b);
 }
 
 static void look_at_end(struct ei_facts *f, const struct ei_csv_sniffed *s) {
@@ -56,7 +56,7 @@ static void look_at_end(struct ei_facts *f, const struct ei_csv_sniffed *s) {
                   "%s: the last line begins with \"%s\", and counts as a row like the others; "
                   "leave it out by WHERE if it is their sum",
                   file->path, word);
-    add(f, "", &b);
+    ei_facts_add_doubt(f, "", &b);
 }
 
 /* Text that we chose, for codes like 007, is meant to be text. */

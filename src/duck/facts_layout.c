@@ -84,12 +84,12 @@ void ei_facts_csv_set_hints(struct ei_facts *f, const struct ei_csv_layout *l) {
         ei_buf_puts(&f->hints, ", encoding='utf-16'");
     if (f->trimmed && ei_facts_option(f, "compression") == NULL)
         ei_buf_puts(&f->hints, ", compression='gzip'");
+    if (l->hashes && ei_facts_option(f, "comment") == NULL)
+        ei_buf_puts(&f->hints, ", comment=''");
     if (is_given(f, OFF))
         return;
     if (l->quotes && !is_given(f, QUOTES))
         ei_buf_puts(&f->hints, ", quote='\"', escape='\"'");
-    if (l->hashes && ei_facts_option(f, "comment") == NULL)
-        ei_buf_puts(&f->hints, ", comment=''");
     bool sure = l->delimiter == EI_CSV_ONE_COLUMN || l->skip > 0 || l->mixed_text;
     bool as_seen = ei_facts_option(f, "quote") == NULL; /* fields were looked for with " */
     if (sure && as_seen && l->delimiter != 0 && !is_given(f, DELIMITERS))

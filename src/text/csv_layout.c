@@ -213,18 +213,15 @@ static unsigned line_ends(const char *head, size_t len, bool quotes) {
     return seen;
 }
 
-void ei_csv_layout(const char *head, size_t len, char delimiter, struct ei_csv_layout *out) {
+/* True: it may have comments. */
+static bool look(const char *head, size_t len, char delimiter, struct ei_csv_layout *out) {
     static const char CANDIDATES[] = {',', ';', '\t', '|'};
     *out = (struct ei_csv_layout){0};
-    if (len >= 3 && memcmp(head, "\xEF\xBB\xBF", 3) == 0) {
-        head += 3;
-        len -= 3;
-    }
     if (delimiter == 0 && len > 6 && memcmp(head, "sep=", 4) == 0 &&
         (head[5] == '\n' || head[5] == '\r')) { /* a line for spreadsheets */
         out->delimiter = head[4];
         out->skip = 1;
-        return;
+        return false;
     }
     struct reading *best = NULL, *r = ei_calloc(1, sizeof *r);
     bool one_column = delimiter == 0, unclear = false, comments = has_hashes(head, len);
@@ -259,6 +256,31 @@ void ei_csv_layout(const char *head, size_t len, char delimiter, struct ei_csv_l
                       (out->quotes || len == 0 || memchr(head, '"', len) == NULL);
     free(best);
     free(r);
+    return comments;
+}
+
+static void describe_bare(const char *head, size_t len, char delimiter, struct ei_csv_layout *out) {
+    struct ei_csv_layout bare;
+    char *lines = ei_malloc(len + 1);
+    size_t n = 0;
+    bool hash = false;
+    for (size_t i = 0; i < len; i++) {
+        hash = i == 0 || head[i - 1] == '\n' ? head[i] == '#' : hash;
+        if (!hash)
+            lines[n++] = head[i];
+    }
+    (void)look(lines, n, delimiter, &bare);
+    if (bare.fields > 1 && bare.odd_line == 0) {
+        out->bare_delimiter = bare.delimiter;
+        out->bare_fields = bare.fields;
+    }
+    free(lines);
+}
+
+void ei_csv_layout(const char *head, size_t len, char delimiter, struct ei_csv_layout *out) {
+    size_t mark = len >= 3 && memcmp(head, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+    if (look(head + mark, len - mark, delimiter, out))
+        describe_bare(head + mark, len - mark, delimiter, out);
 }
 
 const char *ei_text_wide_encoding(const char *head, size_t len) {

@@ -20,6 +20,9 @@ struct ei_csv_layout {
     bool mixed_ends; /* \n and \r\n behind records */
     bool mixed_text; /* the same, also in quotes */
     size_t skip;     /* lines above the header */
+    /* Of the lines that do not begin with #, if others do and these are a table; else 0. */
+    char bare_delimiter;
+    size_t bare_fields;
     /* The first record with another number of fields than the header; 0: none. */
     size_t odd_line, odd_fields, fields;
     bool odd_blank; /* it has nothing but spaces */

@@ -93,6 +93,43 @@ def test_a_line_of_sums_and_one_of_spaces_are_said():
     assert rows(f"SELECT sum(sold) FROM read_csv('{path}', ignore_errors=true)") == [("10",)]
 
 
+def test_a_hash_in_a_value_is_no_comment():
+    for name, text, wanted in (
+            ("above.csv", "# saved today\n# by Ann\nid,n,colour\n1,5,#ff0000\n2,6,red #1\n",
+             [("1", "5", "#ff0000"), ("2", "6", "red #1")]),
+            ("above.csv.gz", "# a, b\r\n\r\n# c\r\nid,n,link\r\n1,5,a.html#top\r\n2,6,C#\r\n",
+             [("1", "5", "a.html#top"), ("2", "6", "C#")]),
+            ("errors.csv", "id,n\n1,5\n#N/A,7\n2,#N/A\n3,4\n", [("1", "5"), ("#N/A", "7"), ("2", "#N/A"), ("3", "4")]),
+            ("first.csv", "id,n\n1,5\n#REF!,7\n3,4\n", [("1", "5"), ("#REF!", "7"), ("3", "4")]),
+            ("quoted.csv", 'id,n,flat\n1,5,"Flat #4\n#5"\n# moved\n2,6,none\n',
+             [("1", "5", "Flat #4\n#5"), ("2", "6", "none")])):
+        assert rows(f"FROM '{write('hashes/' + name, text)}'") == wanted, name
+    path = write("hashes/late.csv", "id,n\n" + "1000000,1\n" * 9000 + "#DIV/0!,1\n")
+    assert rows(f"SELECT sum(n) FROM '{path}'") == [("9001",)]
+    for day in (1, 2):
+        write(f"hashes/days/{day}.csv", f"# day {day}\n# by Ann\nid,n,flat\n1,5,one\n2,6,{'Flat #4' if day == 2 else 'two'}\n")
+    assert rows(f"SELECT count(*), min(flat) FROM '{HOME}/hashes/days/*.csv'") == [("4", "Flat #4")]
+
+
+def test_comments_between_records():
+    def asked(text, options=""):
+        answer = CLUSTER.sql(f"SELECT sum(n)::INT FROM read_csv('{write('notes.csv', 'id,flat,n' + text)}'{options})")
+        return answer.rows[0][0], [w.split("notes.csv, ")[1].split(";")[0] for w in answer.warnings]
+
+    assert asked("\n1,a,5\n# moved\n2,b,6\n") == (11, [])
+    assert asked("\n1,a,5\n#2,b,6\n3,c,7\n") == (12, ["line 3: a record that begins with # is left out as a comment"])
+    assert asked("\nx,a,5\n# one, two, three\n#moved\ny,b,6\n") == (11, [])
+    assert asked("\n1,a,5\n#2,b,6\n3,c,7\n", ", comment='#'") == (12, [])
+    assert asked("\n1,a,5 # new\n# old\n2,b,6\n") == (11, ["line 2: what stands behind # is left out as a comment"])
+    path = write("both.csv", "id,n,flat\n1,5,Flat #4\n# moved\n2,6,none\n")
+    code, sentence = CLUSTER.error(f"FROM '{path}'")
+    assert code == 1 and "line 3 looks like a comment, but in line 2 # is part of a value" in sentence, sentence
+    crowded = write("crowded.csv", "#\n# new\nid,n,link\n5,6,a.html#top\n7,9,north\n8,#DIV/0!,x\n# end\n")
+    assert "line 7 looks like a comment" in CLUSTER.error(f"FROM '{crowded}'")[1]
+    assert rows(f"SELECT flat FROM read_csv('{path}', comment='', ignore_errors=true)") == [("Flat #4",), ("none",)]
+    assert rows(f"SELECT flat FROM read_csv('{path}', comment='#')") == [("Flat ",), ("none",)]
+
+
 def test_filename():
     write("names/a.csv", "id,x\n1,p\n2,q\n")
     write("names/b.json", '{"id": 3, "x": "r"}\n')

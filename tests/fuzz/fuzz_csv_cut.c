@@ -1,8 +1,10 @@
 /* The CSV cutter against a walk byte by byte. Input: positions from its first bytes, then the file.
  */
 #include "base/mem.h"
+#include "text/csv_comments.h"
 #include "text/csv_cut.h"
 #include "text/csv_doubts.h"
+#include "text/csv_layout.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -59,6 +61,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     for (size_t i = 0; i < EI_ARRAY_LEN(doubts); i++)
         EI_ASSERT(doubts[i].value == NULL || doubts[i].value + doubts[i].value_len <= text + len);
     (void)ei_csv_total(&d, text, len);
+    struct ei_csv_layout layout;
+    ei_csv_layout(text, len, 0, &layout);
+    EI_ASSERT(layout.bare_fields == 0 || layout.bare_delimiter != 0);
+    struct ei_csv_comments comments = {.dialect = d, .fields = 1 + data[0] / 64};
+    ei_csv_comments(&comments, text, len);
+    EI_ASSERT(memchr(text, '#', len) != NULL || ei_csv_hashes(&comments) == EI_CSV_HASHES_COMMENTS);
     free(starts);
     free(text);
     return 0;

@@ -187,10 +187,13 @@ static void assert_bytes(const struct ei_table_facts *facts) {
 }
 
 /* Where one line has more or fewer fields DuckDB takes all of it for one column, or does not know
- * how to read it, though "" around fields is all that there is. */
+ * how to read it, though "" around fields is all that there is. With comments it cuts all
+ * values at #. */
 static bool knows_better(const struct ei_error *ours, const struct ei_error *wanted, bool fails) {
     if (fails)
         return strstr(wanted->text, "it cannot be told how its lines are divided") != NULL;
+    if (strstr(ours->text, "# is part of a value") != NULL)
+        return number("SELECT count(*) FROM oracle WHERE contains(oracle::VARCHAR, '#')") == 0;
     return strstr(ours->text, ", where the others have ") != NULL &&
            number("SELECT count(*) FROM duckdb_columns() WHERE table_name='oracle'") == 1;
 }
