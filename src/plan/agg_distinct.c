@@ -7,17 +7,22 @@
 
 #define FEW_COUNTS 50000 /* one task sums them in a few milliseconds */
 
+/* Smaller ones gain nothing where so little is kept of a row, and each makes counts of its own. */
+static uint32_t partitions_of(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b) {
+    return ei_plan_partitions_up_to(ctx, b->base.rows, 0);
+}
+
 /* The counts of all partitions; 0: nobody knows. */
 static uint64_t counted_rows(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
                              const struct ei_plan_agg *a) {
     double groups = ei_plan_groups_of(ctx, &b->scope, a->groups, ei_tree_len(a->groups));
-    return (uint64_t)(EI_MIN(groups, (double)b->base.rows) * ei_plan_partitions(ctx, b->base.rows));
+    return (uint64_t)(EI_MIN(groups, (double)b->base.rows) * partitions_of(ctx, b));
 }
 
 static bool are_few(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
                     const struct ei_plan_agg *a) {
     uint64_t rows = counted_rows(ctx, b, a);
-    return rows > 0 && rows <= FEW_COUNTS && ei_plan_partitions(ctx, b->base.rows) > 1;
+    return rows > 0 && rows <= FEW_COUNTS && partitions_of(ctx, b) > 1;
 }
 
 /* NULL: a call cannot be split this way, or there is more than one x. */
@@ -153,7 +158,7 @@ static int count_values(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct
 
 int ei_plan_aggregate_one_distinct(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                                    struct ei_plan_agg *a, struct ei_plan_frag *out) {
-    struct sent sent = {.partitions = ei_plan_partitions(ctx, b->base.rows),
+    struct sent sent = {.partitions = partitions_of(ctx, b),
                         .keys = ei_plan_own(ctx, json_object_new_array()),
                         .partials = ei_calloc(ei_tree_len(a->aggregates), sizeof *sent.partials)};
     int status = send_values(ctx, b, a, &sent);

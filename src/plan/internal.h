@@ -111,7 +111,7 @@ bool ei_plan_is_aggregate(const struct ei_plan_ctx *ctx, struct json_object *nod
 int ei_plan_parse_expression(struct ei_plan_ctx *ctx, const char *sql, struct json_object **out);
 void ei_plan_schema_copy(struct ei_plan_schema *dst, const struct ei_plan_schema *src);
 uint32_t ei_plan_partitions(const struct ei_plan_ctx *ctx, uint64_t rows);
-/* The same of rows that may turn out to be more; if they do not, partitions share their tasks. */
+/* `most` rows may come in the end: up to four rounds of small partitions are made for them. */
 uint32_t ei_plan_partitions_up_to(const struct ei_plan_ctx *ctx, uint64_t rows, uint64_t most);
 /* May rows be sent by the hash of a value of this type: equal values have equal bytes? */
 bool ei_plan_hashable(const char *type);
