@@ -8,11 +8,15 @@ static void keep_first(size_t *line, size_t number) {
     *line = *line != 0 ? *line : number;
 }
 
+static bool is_sign(char c) {
+    return c == '/' || c == '0' || c == '!' || c == '?';
+}
+
 /* #N/A, #DIV/0!, and those of other languages: #NV, #WERT! */
 static bool is_error(const char *line, size_t len, char delimiter) {
     size_t n = 1;
     while (n < len && n <= ERROR_BYTES_MAX &&
-           ((line[n] >= 'A' && line[n] <= 'Z') || (n > 1 && memchr("/0!?", line[n], 4) != NULL)))
+           ((line[n] >= 'A' && line[n] <= 'Z') || (n > 1 && is_sign(line[n]))))
         n++;
     return n > 2 && (n == len || line[n] == delimiter);
 }

@@ -106,8 +106,8 @@ def test_a_hash_in_a_value_is_no_comment():
         assert rows(f"FROM '{write('hashes/' + name, text)}'") == wanted, name
     path = write("hashes/late.csv", "id,n\n" + "1000000,1\n" * 9000 + "#DIV/0!,1\n")
     assert rows(f"SELECT sum(n) FROM '{path}'") == [("9001",)]
-    for day in (1, 2):
-        write(f"hashes/days/{day}.csv", f"# day {day}\n# by Ann\nid,n,flat\n1,5,one\n2,6,{'Flat #4' if day == 2 else 'two'}\n")
+    for day, flat in ((1, "two"), (2, "Flat #4")):
+        write(f"hashes/days/{day}.csv", f"# day {day}\n# by Ann\nid,n,flat\n1,5,one\n2,6,{flat}\n")
     assert rows(f"SELECT count(*), min(flat) FROM '{HOME}/hashes/days/*.csv'") == [("4", "Flat #4")]
 
 

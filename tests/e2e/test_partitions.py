@@ -5,6 +5,7 @@ CLUSTER = None
 SMALL = f"SELECT origin, count(*) AS n, min(delay) AS least FROM '{FLIGHTS}' GROUP BY origin"
 LARGE = (f"SELECT count(*) AS n, sum(delay) AS delays FROM "
          f"(SELECT DISTINCT date, delay, distance, origin, destination FROM '{FLIGHTS}')")
+BETWEEN = f"SELECT max(n) AS n FROM (SELECT date, count(*) AS n, min(delay), max(delay) FROM '{FLIGHTS}' GROUP BY date)"
 
 
 def readers(query):
@@ -21,13 +22,18 @@ def readers(query):
 
 def test_little_input_is_read_by_one_task():
     for tasks, partitions, source in readers(SMALL):
-        assert partitions == 4 and tasks == 1, (tasks, source)
+        assert partitions == 12 and tasks == 1, (tasks, source)
 
 
 def test_much_input_is_read_by_all():
     for tasks, partitions, source in readers(LARGE):
-        assert partitions == 4 and tasks == 4, (tasks, source)
-        assert 20 <= source["largest_partition_percent"] <= 35, source
+        assert partitions == 12 and tasks == 12, (tasks, source)
+        assert 7 <= source["largest_partition_percent"] <= 12, source
+
+
+def test_input_between_is_read_by_one_round_of_tasks():
+    for tasks, partitions, source in readers(BETWEEN):
+        assert partitions == 12 and tasks == 4 and source["bytes_out"] > 5 << 20, (tasks, source)
 
 
 if __name__ == "__main__":
