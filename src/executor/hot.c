@@ -6,8 +6,9 @@
  * among it. Each of its columns is cold, warm (a task has read it from the file, and that took
  * time), being filled, hot, or unfit. A table of a task comes from memory whole or not at all.
  *
- * When the memory is full, only columns that nobody used for a while make room: a scan that is
- * larger than the memory keeps its first part instead of filling the same room again and again. */
+ * When the memory is full, a column makes room only for one that was asked for twice since its own
+ * last use, a while ago: a scan or a round of reports that is larger than the memory keeps its
+ * first part instead of filling the same room again and again. */
 #include "base/map.h"
 #include "base/mem.h"
 #include "duck/packed_scan.h"
@@ -32,7 +33,8 @@ enum heat { COLD, WARM, FILLING, HOT, UNFIT };
 struct column {
     enum heat heat;
     struct ei_packed *values; /* HOT */
-    int64_t used_us;
+    int64_t used_us;          /* from memory */
+    int64_t asked_us;         /* by a task, from wherever */
 };
 
 struct unit {
@@ -44,6 +46,7 @@ struct unit {
 
 struct hot {
     uint64_t percent;
+    int64_t stale_us;
     bool eager;                 /* for tests: all that can be kept is, at once */
     uv_mutex_t lock;            /* of: */
     struct ei_map units;        /* by name */
@@ -67,6 +70,7 @@ struct hot *ei_hot_create(void) {
     h->percent = getenv("EIDER_HOT_PERCENT") == NULL
                      ? DEFAULT_PERCENT
                      : EI_MIN(ei_env_number("EIDER_HOT_PERCENT"), 50u);
+    h->stale_us = ei_env_number("EIDER_TEST_HOT_STALE") != 0 ? 0 : STALE_US;
     h->eager = ei_env_number("EIDER_TEST_HOT") != 0;
     EI_ASSERT(uv_mutex_init(&h->lock) == 0);
     return h;
@@ -78,15 +82,16 @@ static void cool(struct hot *h, struct column *c) {
     h->bytes -= c->values->bytes;
     ei_packed_release(c->values);
     free(c->values);
-    *c = (struct column){COLD};
+    *c = (struct column){COLD, .asked_us = c->asked_us};
 }
 
-/* Columns that were last used before then go, until `bytes` are left. */
-static void drop_older(struct hot *h, int64_t before_us, uint64_t bytes) {
+/* Columns that were last used and last asked for before these times go, until `bytes` are left. */
+static void drop_older(struct hot *h, int64_t used_us, int64_t asked_us, uint64_t bytes) {
     for (size_t i = 0; i < h->units.count && h->bytes > bytes; i++) {
         struct unit *u = h->units.entries[i].value;
         for (size_t k = 0; u->users == 0 && k < u->count && h->bytes > bytes; k++)
-            if (u->columns[k].heat == HOT && u->columns[k].used_us < before_us)
+            if (u->columns[k].heat == HOT && u->columns[k].used_us < used_us &&
+                u->columns[k].asked_us < asked_us)
                 cool(h, &u->columns[k]);
     }
 }
@@ -109,8 +114,8 @@ void ei_hot_limit(struct hot *h, uint64_t memory_bytes, uint64_t resident_bytes)
     uint64_t had = h->bytes, room = memory_bytes / 4 * 3;
     uint64_t others = resident_bytes - EI_MIN(resident_bytes, had);
     h->most_bytes = EI_MIN(memory_bytes / 100 * h->percent, room - EI_MIN(room, others));
-    drop_older(h, ei_now_us() - STALE_US, h->most_bytes);
-    drop_older(h, INT64_MAX, h->most_bytes);
+    drop_older(h, ei_now_us() - h->stale_us, INT64_MAX, h->most_bytes);
+    drop_older(h, INT64_MAX, INT64_MAX, h->most_bytes);
     bool freed = h->bytes < had;
     uv_mutex_unlock(&h->lock);
     if (freed)
@@ -200,6 +205,7 @@ bool ei_hot_leave(struct hot_lease *l, uint64_t cpu_us) {
         return false;
     uint64_t rows = 0;
     bool warm = false;
+    int64_t now_us = ei_now_us();
     uv_mutex_lock(&l->hot->lock);
     for (size_t i = 0; i < l->count; i++)
         rows += l->units[i]->rows != UINT64_MAX ? l->units[i]->rows
@@ -209,6 +215,8 @@ bool ei_hot_leave(struct hot_lease *l, uint64_t cpu_us) {
         for (size_t k = 0; cpu_us * 1000 > rows * SCAN_NS_A_ROW && k < u->count; k++) {
             if (l->table.needed[k] && u->columns[k].heat == COLD)
                 u->columns[k].heat = WARM;
+            if (l->table.needed[k])
+                u->columns[k].asked_us = now_us;
             warm = warm || (l->table.needed[k] && u->columns[k].heat == WARM);
         }
         u->users--;
@@ -240,6 +248,16 @@ static bool is_pruned(const struct hot_lease *l, size_t unit, size_t column) {
                        ei_packed_is_clustered(c->values));
 }
 
+/* Since when all that is lacking has been asked for. */
+static int64_t lacking_since(const struct hot_lease *l) {
+    int64_t since_us = INT64_MAX;
+    for (size_t i = 0; i < l->count; i++)
+        for (size_t k = 0; k < l->units[i]->count; k++)
+            if (l->table.needed[k] && l->units[i]->columns[k].heat != HOT)
+                since_us = EI_MIN(since_us, l->units[i]->columns[k].asked_us);
+    return since_us;
+}
+
 static bool is_worth_it(const struct hot_lease *l) {
     struct hot *h = l->hot;
     size_t of[UNFIT + 1] = {0};
@@ -254,7 +272,8 @@ static bool is_worth_it(const struct hot_lease *l) {
         return true;
     /* No more than is needed: the next round of a report wants them again. */
     if (h->bytes >= full && !l->is_guess)
-        drop_older(h, ei_now_us() - STALE_US, full - h->most_bytes / SPARE_PART);
+        drop_older(h, ei_now_us() - h->stale_us, lacking_since(l),
+                   full - h->most_bytes / SPARE_PART);
     return h->bytes < full;
 }
 
@@ -326,7 +345,7 @@ static bool fill_part(struct hot_lease *l, size_t i, duckdb_connection c) {
             continue;
         whole = whole && u->columns[k].heat == HOT;
         if (!l->is_guess)
-            u->columns[k].used_us = ei_now_us();
+            u->columns[k].used_us = u->columns[k].asked_us = ei_now_us();
     }
     return whole;
 }

@@ -130,6 +130,19 @@ def test_memory_is_bounded_and_can_be_turned_off():
             assert cluster.csv(query) == oracle(query)
 
 
+def test_a_round_that_is_larger_than_the_memory_keeps_the_same_columns():
+    paths = [made(f"round-{k}.parquet", f"SELECT hash(i, {k}) AS c FROM range({ROWS}) t(i)") for k in range(20)]
+    time.sleep(2.1)  # younger files are never kept
+    with mock.patch.dict(os.environ, EIDER_HOT_PERCENT="2", EIDER_TEST_HOT_STALE="1"), \
+            Cluster(workers=1, cores=1, memory="2GB") as cluster:
+        def is_kept(k):
+            return kept(f"SELECT max(c % 1001) AS m FROM '{paths[k]}'", cluster) == ROWS
+        rounds = [[k for k in range(20) if is_kept(k)] for _ in range(5)]
+        assert rounds[3] == rounds[4] and 2 <= len(rounds[4]) <= 14, rounds
+        other = max(set(range(20)) - set(rounds[4]))
+        assert any(is_kept(other) for _ in range(3))
+
+
 def test_asking_the_disk_ahead_changes_no_answer():
     path = made("cold.parquet", "SELECT i, md5(i::TEXT) AS a, md5((-i)::TEXT) AS b FROM range(3000000) t(i)")
     for query in (f"SELECT sum(hash(b)) FROM '{path}'", f"SELECT a FROM '{path}' WHERE a LIKE '000%' LIMIT 300"):
