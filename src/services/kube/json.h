@@ -1,72 +1,20 @@
-/* Reading and writing json-c trees by dotted paths such as "spec.template.metadata". The path ""
- * is the value itself. Every reader accepts NULL and a value of another type. */
+/* What Kubernetes objects add to JSON documents: annotations, times, conditions and YAML. */
 #ifndef EIDER_KUBE_JSON_H
 #define EIDER_KUBE_JSON_H
 
-#include "foundation/base/buf.h"
+#include "storage/text/document.h"
 
-#include <json-c/json.h>
-#include <stdbool.h>
-#include <stdint.h>
-
-#define EI_DOC_DEPTH_MAX 64
-
-/* Results are borrowed from the tree. */
-json_object *ei_doc_get(json_object *doc, const char *path);   /* NULL if absent */
-json_object *ei_doc_member(json_object *doc, const char *key); /* a key may contain dots */
-const char *ei_doc_text(json_object *doc, const char *path);   /* "" if absent */
-bool ei_doc_is(json_object *doc, const char *path, const char *text);
-int64_t ei_doc_int(json_object *doc, const char *path, int64_t otherwise);
-bool ei_doc_flag(json_object *doc, const char *path);                 /* false if absent */
-size_t ei_doc_count(json_object *doc, const char *path);              /* of an array or object */
-json_object *ei_doc_at(json_object *doc, const char *path, size_t i); /* NULL past the end */
-/* The first element of an array whose `key` is this text, or NULL. */
-json_object *ei_doc_find(json_object *doc, const char *path, const char *key, const char *text);
 const char *ei_doc_annotation(json_object *object, const char *key); /* "" if absent */
-
-/* Loops over the elements of an array; `item` is declared by the macro. */
-#define EI_DOC_EACH(item, doc, path)                                                               \
-    for (json_object *item##_list = ei_doc_get(doc, path), *item = NULL,                           \
-                     *item##_once = item##_list;                                                   \
-         item##_once != NULL; item##_once = NULL)                                                  \
-        for (size_t item##_index = 0; (item = ei_doc_at(item##_list, "", item##_index)) != NULL;   \
-             item##_index++)
-
-/* Loops over the members of an object: `member.key` and `member.val`. */
-#define EI_DOC_MEMBERS(member, doc, path)                                                          \
-    for (json_object_iter member = ei_doc_first_member(ei_doc_get(doc, path));                     \
-         member.entry != NULL; member = ei_doc_next_member(member))
-json_object_iter ei_doc_first_member(json_object *object);
-json_object_iter ei_doc_next_member(json_object_iter member);
-
-/* Writers create the objects on the way and take `value`. NULL removes the member. */
-void ei_doc_set(json_object *doc, const char *path, json_object *value);
-void ei_doc_set_text(json_object *doc, const char *path, const char *text);
-void ei_doc_set_int(json_object *doc, const char *path, int64_t number);
-void ei_doc_set_flag(json_object *doc, const char *path, bool flag);
-void ei_doc_set_time(json_object *doc, const char *path, int64_t unix_ms); /* RFC 3339, seconds */
-void ei_doc_append(json_object *doc, const char *path, json_object *value);
-json_object *ei_doc_object(json_object *doc, const char *path); /* borrowed; created if absent */
 /* NULL removes the annotation. */
 void ei_doc_annotate(json_object *object, const char *key, const char *text);
-
-/* Sets the member unless it is there; takes `value` in both cases. */
-void ei_doc_default(json_object *doc, const char *path, json_object *value);
-/* Copies what `from` has at `path` to the same path, or removes it there. */
-void ei_doc_carry(json_object *to, json_object *from, const char *path);
-size_t ei_doc_depth(json_object *value); /* 1 for a value without parts */
-bool ei_doc_same(json_object *a, json_object *b, const char *path);
-bool ei_doc_has_text(json_object *doc, const char *path, const char *text); /* in an array */
 
 #define EI_DOC_TIME_BYTES 32
 bool ei_doc_parse_time(const char *text, int64_t *unix_us);
 void ei_doc_format_time(int64_t unix_us, bool micro, char out[EI_DOC_TIME_BYTES]);
 int64_t ei_doc_time(json_object *doc, const char *path); /* Unix milliseconds; 0 if absent */
-json_object *ei_doc_copy(json_object *doc);              /* deep; NULL gives NULL */
-json_object *ei_doc_parse(const char *text, size_t len); /* NULL unless it is one JSON value */
+void ei_doc_set_time(json_object *doc, const char *path, int64_t unix_ms); /* RFC 3339, seconds */
 /* One document without aliases, or NULL. */
 json_object *ei_doc_parse_yaml(const char *text, size_t len);
-void ei_doc_write(json_object *doc, struct ei_buf *out); /* appends compact JSON */
 
 /* Sets the condition `type` in status.conditions. Its lastTransitionTime moves only when `status`
  * changes. `reason` and `message` may be NULL. Returns the condition, borrowed. */

@@ -2,6 +2,7 @@
 
 #include "foundation/base/condition.h"
 #include "foundation/base/hash.h"
+#include "foundation/base/bytes.h"
 #include "foundation/base/mem.h"
 #include "storage/files/s3.h"
 
@@ -255,17 +256,24 @@ int ei_far_put(struct ei_far *f, const char *uri, unsigned flags, ei_files_sourc
                  : at.kind->put(&at, (flags & EI_NAME_REPLACE) != 0, source, data, e));
 }
 
-static ssize_t from_text(void *data, char *to, size_t room, struct ei_error *e) {
-    const char **text = data;
-    size_t n = strnlen(*text, room);
-    memcpy(to, *text, n);
-    *text += n;
+static ssize_t from_memory(void *data, char *to, size_t room, struct ei_error *e) {
+    struct ei_reader *r = data;
+    size_t n = EI_MIN(r->left, room);
+    memcpy(to, r->at, n);
+    r->at += n;
+    r->left -= n;
     return (ssize_t)n;
+}
+
+int ei_far_put_bytes(struct ei_far *f, const char *uri, unsigned flags, const void *data,
+                     size_t len, struct ei_error *e) {
+    struct ei_reader r = {.at = len > 0 ? data : "", .left = len};
+    return ei_far_flush(f, ei_far_put(f, uri, flags, from_memory, &r, e), e);
 }
 
 int ei_far_put_text(struct ei_far *f, const char *uri, unsigned flags, const char *text,
                     struct ei_error *e) {
-    return ei_far_flush(f, ei_far_put(f, uri, flags, from_text, &text, e), e);
+    return ei_far_put_bytes(f, uri, flags, text, strlen(text), e);
 }
 
 int ei_far_mkdir(struct ei_far *f, const char *uri, unsigned mode, unsigned flags,

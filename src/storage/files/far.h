@@ -64,6 +64,8 @@ int ei_far_make_parent(struct ei_far *f, const char *uri,
                        struct ei_error *e); /* she may write in it */
 int ei_far_put_text(struct ei_far *f, const char *uri, unsigned flags, const char *text,
                     struct ei_error *e);
+int ei_far_put_bytes(struct ei_far *f, const char *uri, unsigned flags, const void *data,
+                     size_t len, struct ei_error *e);
 int ei_far_remove(struct ei_far *f, const char *uri,
                   struct ei_error *e); /* if it is there, whole */
 

@@ -165,12 +165,12 @@ int ei_storage_sync(const struct ei_storage *s, const char *directory, struct ei
     return give_back(s, sync_directory(s, directory, e));
 }
 
-static int write_local(const struct ei_storage *s, const char *path, const char *text, bool replace,
-                       struct ei_error *e) {
+static int write_local(const struct ei_storage *s, const char *path, const void *data, size_t len,
+                       bool replace, struct ei_error *e) {
     char *parent = ei_strndup(path, (size_t)(strrchr(path, '/') - path));
     char *temporary = ei_asprintf("%s/.%016" PRIx64 ".tmp", parent, ei_random_u64());
     int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    int rc = fd >= 0 ? ei_write_all(fd, text, strlen(text), e) : local_failure("write", path, e);
+    int rc = fd >= 0 ? ei_write_all(fd, data, len, e) : local_failure("write", path, e);
     if (rc == 0 && ((s->durable && fdatasync(fd) != 0) ||
                     (replace ? rename : ei_rename_new)(temporary, path) != 0))
         rc = local_failure("write", path, e);
@@ -185,14 +185,20 @@ static int write_local(const struct ei_storage *s, const char *path, const char 
     return rc;
 }
 
-int ei_storage_write(const struct ei_storage *s, const char *path, const char *text, bool replace,
-                     struct ei_error *e) {
+int ei_storage_write_bytes(const struct ei_storage *s, const char *path, const void *data,
+                           size_t len, bool replace, struct ei_error *e) {
     if (ei_is_far(path)) {
         struct ei_far *f = remote(s);
-        return ei_agent_give(f, ei_far_put_text(f, path, replace ? EI_NAME_REPLACE : 0, text, e));
+        return ei_agent_give(
+            f, ei_far_put_bytes(f, path, replace ? EI_NAME_REPLACE : 0, data, len, e));
     }
     ei_rights_take(&s->rights);
-    return give_back(s, write_local(s, path, text, replace, e));
+    return give_back(s, write_local(s, path, data, len, replace, e));
+}
+
+int ei_storage_write(const struct ei_storage *s, const char *path, const char *text, bool replace,
+                     struct ei_error *e) {
+    return ei_storage_write_bytes(s, path, text, strlen(text), replace, e);
 }
 
 int ei_storage_mkdirs(const struct ei_storage *s, const char *path, struct ei_error *e) {

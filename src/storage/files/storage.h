@@ -45,6 +45,8 @@ int ei_storage_read(const struct ei_storage *s, const char *path, struct ei_buf 
 /* The file appears complete. Unless it may replace one, that is EI_EXISTS. */
 int ei_storage_write(const struct ei_storage *s, const char *path, const char *text, bool replace,
                      struct ei_error *e);
+int ei_storage_write_bytes(const struct ei_storage *s, const char *path, const void *data,
+                           size_t len, bool replace, struct ei_error *e);
 int ei_storage_mkdirs(const struct ei_storage *s, const char *path, struct ei_error *e);
 int ei_storage_move(const struct ei_storage *s, const char *from, const char *to,
                     struct ei_error *e);

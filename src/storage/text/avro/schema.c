@@ -40,7 +40,7 @@ struct parser {
     struct ei_map named;                         /* full name -> its definition */
     struct json_object *open[EI_AVRO_DEPTH_MAX]; /* definitions that are being parsed */
     size_t depth, nodes;
-    bool spark_types;
+    bool spark_types, any_record;
     struct ei_error *e;
 };
 
@@ -109,7 +109,7 @@ static int parse_reference(struct parser *p, const char *name, const char *space
 static int parse_fields(struct parser *p, struct json_object *o, const char *space,
                         struct ei_avro_node *n) {
     struct json_object *fields = member(o, "fields", json_type_array);
-    if (fields == NULL || json_object_array_length(fields) == 0)
+    if (fields == NULL || (json_object_array_length(fields) == 0 && !p->any_record))
         return lacks(p, "a record without fields");
     make_children(n, json_object_array_length(fields));
     for (size_t i = 0; i < n->count; i++) {
@@ -117,10 +117,12 @@ static int parse_fields(struct parser *p, struct json_object *o, const char *spa
         const char *name = text_of(field, "name");
         if (name[0] == '\0' || !json_object_object_get_ex(field, "type", &type))
             return lacks(p, "a field without a name or a type");
-        for (size_t k = 0; k < i; k++)
+        for (size_t k = 0; k < i && !p->any_record; k++)
             if (strcasecmp(n->children[k].name, name) == 0)
                 return ei_fail(p->e, EI_UNSUPPORTED, "it has two fields named %.100s, in any case",
                                name);
+        struct json_object *id = member(field, "field-id", json_type_int);
+        n->children[i].field_id = id != NULL ? json_object_get_int(id) : -1;
         n->children[i].name = ei_strdup(name);
         n->children[i].has_default = json_object_object_get(field, "default") != NULL;
         if (parse(p, type, space, &n->children[i]) != 0)
@@ -236,14 +238,12 @@ static int parse(struct parser *p, struct json_object *o, const char *space,
     return rc;
 }
 
-int ei_avro_schema_parse(const char *json, size_t len, bool spark_types, struct ei_avro_node *root,
-                         struct ei_error *e) {
-    struct parser p = {.spark_types = spark_types, .e = e};
+static int parse_root(struct parser p, const char *json, size_t len, struct ei_avro_node *root) {
     struct json_tokener *tokener = json_tokener_new_ex(4 * EI_AVRO_DEPTH_MAX);
     struct json_object *o = json_tokener_parse_ex(tokener, json, (int)EI_MIN(len, (size_t)INT_MAX));
     json_tokener_free(tokener);
     *root = (struct ei_avro_node){0};
-    int rc = o != NULL ? parse(&p, o, "", root) : ei_fail(e, EI_INVALID, "its schema is no JSON");
+    int rc = o != NULL ? parse(&p, o, "", root) : ei_fail(p.e, EI_INVALID, "its schema is no JSON");
     if (rc == 0 && root->kind != EI_AVRO_RECORD) {
         struct ei_avro_node value = *root;
         *root = (struct ei_avro_node){.kind = EI_AVRO_RECORD, .wraps = true};
@@ -254,6 +254,16 @@ int ei_avro_schema_parse(const char *json, size_t len, bool spark_types, struct 
     ei_map_release(&p.named);
     json_object_put(o);
     return rc;
+}
+
+int ei_avro_schema_parse(const char *json, size_t len, bool spark_types, struct ei_avro_node *root,
+                         struct ei_error *e) {
+    return parse_root((struct parser){.spark_types = spark_types, .e = e}, json, len, root);
+}
+
+int ei_avro_schema_parse_any(const char *json, size_t len, struct ei_avro_node *root,
+                             struct ei_error *e) {
+    return parse_root((struct parser){.any_record = true, .e = e}, json, len, root);
 }
 
 void ei_avro_schema_release(struct ei_avro_node *root) {

@@ -47,6 +47,7 @@ struct ei_avro_node {
     enum ei_avro_kind kind;
     enum ei_avro_meaning meaning;
     char *name;       /* of the field that it is; else NULL */
+    int field_id;     /* of such a field, in Iceberg; -1: it has none */
     bool has_default; /* of such a field, other than null */
     bool wraps;       /* a root that stands for its one field */
     bool millis;      /* a time */
@@ -62,6 +63,10 @@ struct ei_avro_node {
  * for which Spark has no type stay numbers. *root is to be released on failure, too. */
 int ei_avro_schema_parse(const char *json, size_t len, bool spark_types, struct ei_avro_node *root,
                          struct ei_error *e);
+/* For a reader that makes no SQL types: a record may be empty, or have names that differ by case.
+ */
+int ei_avro_schema_parse_any(const char *json, size_t len, struct ei_avro_node *root,
+                             struct ei_error *e);
 void ei_avro_schema_release(struct ei_avro_node *root);
 
 /* The branch that says what a union's values are: the one that is not null, or the wider of
