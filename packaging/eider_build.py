@@ -73,7 +73,7 @@ def compiled() -> str:
             raise SystemExit("eider: building needs these Debian packages: apt-get install " + " ".join(missing))
     if not os.path.exists(DUCKDB):
         run("scripts/setup.sh", "--duckdb")
-    run("scripts/nanoarrow.sh")
+    run("scripts/c_libraries.sh")
     if not os.path.exists(os.path.join(build, "build.ninja")):
         run("meson", "setup", "--buildtype=debugoptimized", "-Dtests=false", build)
     run("ninja", "-C", build, "src/cli/eider")
@@ -84,7 +84,7 @@ def licences(archives: List[str], folder: str) -> None:
     """Of all that is linked in: Debian keeps them with the packages that the archives are of, long texts apart."""
     os.makedirs(folder)
     shutil.copy(os.path.join(ROOT, "LICENSE"), folder)
-    for name in ("duckdb.txt", "nanoarrow.txt"):
+    for name in ("duckdb.txt", "nanoarrow.txt", "croaring.txt"):
         shutil.copy(os.path.join(ROOT, "packaging", name), folder)
     sources = [LLHTTP] if os.path.exists(LLHTTP) else []
     for path in archives + sources if shutil.which("dpkg-query") else []:

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Brings a Debian 12 machine to the point where `make` works: Debian packages (scripts/packages.txt),
-# nanoarrow and the three files that come out of npm packages (scripts/npm-packages.txt). Running it again
+# two C libraries and the three files that come out of npm packages (scripts/npm-packages.txt). Running it again
 # changes nothing. As root it installs what is missing; as anybody else it says what is missing.
 #
 #   scripts/setup.sh            what building and running need
@@ -161,7 +161,7 @@ grep -v '^#' scripts/npm-packages.txt | grep -e "${only:-.}" | while read -r pac
     fetch_file "$package" "$file" "$destination" "$sum" "$sha" </dev/null
 done
 [ -n "$only" ] || python3 -m pip --version >/dev/null 2>&1 || echo python3-pip | install_packages
-[ -n "$only" ] || scripts/nanoarrow.sh
+[ -n "$only" ] || scripts/c_libraries.sh
 [ "$groups" != "build test" ] || unpack_packages
 [ "$groups" != "build test" ] || scripts/setup_clients.sh
 [ "$groups" != "build test" ] || scripts/setup_databases.sh

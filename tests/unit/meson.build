@@ -3,6 +3,7 @@ unit_tests = {
   'access_log': [text_dep],
   'csv_cut': [text_dep],
   'csv_files': [source_dep],
+  'deletion_vector': [source_dep],
   'json_walk': [text_dep],
   'json_files': [source_dep],
   'parquet_scan': [source_dep],

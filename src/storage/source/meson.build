@@ -1,4 +1,15 @@
-source_deps = [duck_dep, connector_dep, files_dep, cc.find_library('bz2', static: linked_in),
+croaring = '../../../third_party/croaring'
+if not fs.exists(croaring / 'VERSION')
+  error('CRoaring is not here yet: run scripts/setup.sh')
+endif
+# Not our code: neither our warnings nor UBSan apply. With NDEBUG bad input is an error, not an abort.
+croaring_lib = static_library('croaring', croaring / 'roaring.c',
+  c_args: ['-w', '-DNDEBUG', '-DCROARING_COMPILER_SUPPORTS_AVX512=0', '-fno-sanitize=undefined'])
+vector_lib = static_library('ei_deletion_vector', 'deletion_vector.c', link_with: croaring_lib,
+  include_directories: [inc, include_directories(croaring, is_system: true)], dependencies: [base_dep, zlib_dep])
+vector_dep = declare_dependency(link_with: vector_lib)
+
+source_deps = [vector_dep, duck_dep, connector_dep, files_dep, cc.find_library('bz2', static: linked_in),
   dependency('liblzma', static: linked_in)]
 source_lib = static_library('ei_source',
   'access_log/access_log.c',
