@@ -6,7 +6,8 @@ set -eu
 cd "$(dirname "$0")/../tests/clients"
 
 whole_pyspark="pyspark==4.3.0 py4j==0.10.9.9"
-wanted="$(cat requirements.txt) $whole_pyspark"
+delta="delta-spark==4.4.1" # It depends on the whole pyspark, but works with the client.
+wanted="$(cat requirements.txt) $whole_pyspark $delta"
 [ "$(cat build/installed 2>/dev/null)" != "$wanted" ] || exit 0
 
 packages_of() { "build/$1/bin/python" -c 'import sysconfig; print(sysconfig.get_path("purelib"))'; }
@@ -15,6 +16,7 @@ echo "setup: installing the clients of tests/clients/requirements.txt"
 # Debian's Python, because tasks that run under other accounts must be able to start it.
 /usr/bin/python3 -m venv build/python
 build/python/bin/python -m pip -q install --no-compile -r requirements.txt
+build/python/bin/python -m pip -q install --no-compile --no-deps "$delta"
 /usr/bin/python3 -m venv --without-pip build/spark
 packages_of python >"$(packages_of spark)/clients.pth"
 # shellcheck disable=SC2086 # two packages

@@ -42,6 +42,14 @@ fi
 [ -d "$build/spark_connectors" ] ||
     mvn -q -B -f "$here/spark_connectors/pom.xml" dependency:copy-dependencies -DexcludeTransitive \
         -DoutputDirectory="$build/spark_connectors" >/dev/null 2>&1 || echo "clients: the JDBC drivers cannot be had" >&2
+# Spark 4.1 is the newest for which both Delta Lake and Iceberg have libraries.
+[ -x "$build/spark41/bin/spark-submit" ] ||
+    { /usr/bin/python3 -m venv "$build/spark41" && "$build/spark41/bin/pip" -q install 'pyspark[connect]==4.1.4' \
+        delta-spark==4.4.1 pandas==2.3.3 pytest==9.2.0; } || echo "clients: PySpark 4.1 cannot be installed" >&2
+[ -d "$build/lakehouse" ] ||
+    mvn -q -B -f "$here/lakehouse/pom.xml" dependency:copy-dependencies -DincludeScope=runtime \
+        -DoutputDirectory="$build/lakehouse" >/dev/null 2>&1 ||
+    echo "clients: Spark's libraries for Delta Lake and Iceberg cannot be installed: they need Maven" >&2
 [ -d "$build/connectorx" ] || "$build/python/bin/python" -m pip -q install --no-deps --target "$build/connectorx" connectorx==0.4.6 ||
     echo "clients: connectorx, for bench/databases.py, cannot be installed" >&2
 [ -x "$build/mysql/bin/mysqld" ] || micromamba create -y -q -p "$build/mysql" -c conda-forge mysql-server >/dev/null 2>&1 ||
