@@ -83,6 +83,7 @@ foreach layer : [
   'programs/records',
   'storage/text',
   'sql/runtime',
+  'storage/schema',
   'sql/plan',
   'sql/statement',
   'sql/catalog',

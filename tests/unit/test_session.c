@@ -266,9 +266,13 @@ static void test_a_setting_stays(void **state) {
 
 static void test_parameters_with_types(void **state) {
     struct ei_session *s = session();
-    const struct ei_value values[] = {
-        {.name = "day", .kind = EI_VALUE_TEXT, .text = "2020-02-28", .length = 10, .type = "DATE"},
-        {.name = "n", .kind = EI_VALUE_PLAIN, .text = "2", .length = 1}};
+    const struct ei_parameter values[] = {
+        {.name = "day",
+         .kind = EI_PARAMETER_TEXT,
+         .text = "2020-02-28",
+         .length = 10,
+         .type = "DATE"},
+        {.name = "n", .kind = EI_PARAMETER_PLAIN, .text = "2", .length = 1}};
     struct heard h = {.form = EI_FORM_TEXT};
     run(s, &(struct ei_ask){.sql = "SELECT $day + $n AS d", .values = values, .value_count = 2},
         &h);

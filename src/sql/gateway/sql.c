@@ -252,15 +252,15 @@ static int read_settings(struct json_object *o, struct ei_session_options *out,
     return 0;
 }
 
-static struct ei_value read_value(const char *name, struct json_object *v) {
-    static const enum ei_value_kind KINDS[] = {
-        [json_type_null] = EI_VALUE_NULL,     [json_type_string] = EI_VALUE_TEXT,
-        [json_type_boolean] = EI_VALUE_PLAIN, [json_type_int] = EI_VALUE_PLAIN,
-        [json_type_double] = EI_VALUE_PLAIN,  [json_type_array] = EI_VALUE_OTHER,
-        [json_type_object] = EI_VALUE_OTHER};
-    struct ei_value value = {.name = name, .kind = KINDS[json_object_get_type(v)]};
+static struct ei_parameter read_value(const char *name, struct json_object *v) {
+    static const enum ei_parameter_kind KINDS[] = {
+        [json_type_null] = EI_PARAMETER_NULL,     [json_type_string] = EI_PARAMETER_TEXT,
+        [json_type_boolean] = EI_PARAMETER_PLAIN, [json_type_int] = EI_PARAMETER_PLAIN,
+        [json_type_double] = EI_PARAMETER_PLAIN,  [json_type_array] = EI_PARAMETER_OTHER,
+        [json_type_object] = EI_PARAMETER_OTHER};
+    struct ei_parameter value = {.name = name, .kind = KINDS[json_object_get_type(v)]};
     value.text = json_object_get_string(v);
-    if (value.kind == EI_VALUE_TEXT)
+    if (value.kind == EI_PARAMETER_TEXT)
         value.length = (size_t)json_object_get_string_len(v);
     else if (value.text != NULL)
         value.length = strlen(value.text);
@@ -274,7 +274,7 @@ static void read_values(struct json_object *o, struct ei_ask *out) {
     if (!list && !json_object_is_type(all, json_type_object))
         return;
     size_t n = list ? json_object_array_length(all) : (size_t)json_object_object_length(all);
-    struct ei_value *values = ei_calloc(n, sizeof *values);
+    struct ei_parameter *values = ei_calloc(n, sizeof *values);
     out->values = values;
     if (list) {
         for (; out->value_count < n; out->value_count++)

@@ -116,7 +116,7 @@ struct ei_settings { /* all owned */
     size_t count;
 };
 struct ei_values {
-    struct ei_value *items;
+    struct ei_parameter *items;
     size_t count;
 };
 

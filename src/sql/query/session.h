@@ -50,15 +50,15 @@ int ei_session_room(struct ei_query_host *h, struct ei_error *e);
 
 /* ---- in ---- */
 
-enum ei_value_kind {
-    EI_VALUE_NULL,
-    EI_VALUE_TEXT,
-    EI_VALUE_PLAIN, /* a number, true or false: it stands in SQL as it is */
-    EI_VALUE_OTHER, /* what no parameter can be: an error if the statement has this one */
+enum ei_parameter_kind {
+    EI_PARAMETER_NULL,
+    EI_PARAMETER_TEXT,
+    EI_PARAMETER_PLAIN, /* a number, true or false: it stands in SQL as it is */
+    EI_PARAMETER_OTHER, /* what no parameter can be: an error if the statement has this one */
 };
-struct ei_value {
+struct ei_parameter {
     const char *name; /* of $name; NULL: by its place, the first is $1 */
-    enum ei_value_kind kind;
+    enum ei_parameter_kind kind;
     const char *text;
     size_t length;
     const char *type; /* DuckDB's, which the value gets; NULL: the one that it has by itself */
@@ -79,7 +79,7 @@ struct ei_ask {
     const char *sql; /* a query, or one statement as a user wrote it; or NULL, and */
     const struct ei_statement *statement; /* what the code has built: never print a command */
     size_t line, column; /* where the text begins in the client's script; 0 stands for 1 */
-    const struct ei_value *values; /* of its parameters */
+    const struct ei_parameter *values; /* of its parameters */
     size_t value_count;
     Eider__V1__JobSpec *order; /* from ei_order_create: queue, priority, limits. Taken; or NULL */
     bool explain;              /* its plan is the answer */

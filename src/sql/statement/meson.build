@@ -1,4 +1,4 @@
-statement_deps = [base_dep, wire_dep, text_dep, runtime_dep, json_c_dep]
+statement_deps = [base_dep, wire_dep, text_dep, schema_dep, json_c_dep]
 statement_lib = static_library('ei_statement',
   'definition.c', 'entry.c', 'parse.c', 'parse_tables.c', 'parse_writes.c', 'show.c', 'statement.c', 'tokens.c',
   include_directories: inc, dependencies: statement_deps)

@@ -21,7 +21,7 @@ const struct ei_table_format *ei_table_format_named(const char *name) {
 
 /* ---- reading ---- */
 
-int ei_table_snapshot(const struct ei_table_ref *table, const char *id,
+int ei_table_snapshot(const struct ei_table_ref *table, const struct ei_table_version *at,
                       struct ei_table_snapshot *out, struct ei_error *e) {
     *out = (struct ei_table_snapshot){0};
     if (table->format->snapshot == NULL)
@@ -30,10 +30,18 @@ int ei_table_snapshot(const struct ei_table_ref *table, const char *id,
     out->table = *table;
     out->table.name = ei_arena_strdup(&out->memory, table->name);
     out->table.location = ei_arena_strdup(&out->memory, table->location);
-    if (table->format->snapshot(out, id, e) == 0)
-        return 0;
-    ei_table_snapshot_release(out);
-    return -1;
+    out->table.metadata = ei_arena_strdup(&out->memory, table->metadata);
+    out->table.storage.user.name = ei_arena_strdup(&out->memory, table->storage.user.name);
+    out->version = -1;
+    if (table->format->snapshot(out, at != NULL ? at : &(struct ei_table_version){0}, e) != 0) {
+        ei_table_snapshot_release(out);
+        return -1;
+    }
+    for (size_t i = out->columns.count; i < out->schema.children.count; i++) {
+        const struct ei_field *f = &out->schema.children.items[i];
+        ei_plan_schema_add(&out->columns, f->name, ei_field_duck_type(&out->memory, f));
+    }
+    return 0;
 }
 
 void ei_table_snapshot_release(struct ei_table_snapshot *s) {
@@ -56,16 +64,41 @@ void ei_table_files_release(struct ei_table_files *l) {
     *l = (struct ei_table_files){0};
 }
 
-int ei_table_plan_files(const struct ei_table_snapshot *s, struct ei_table_files *out,
-                        struct ei_error *e) {
+bool ei_table_scan_needs(const struct ei_table_scan *scan, int32_t field_id) {
+    for (size_t i = 0; i < scan->stats_count; i++)
+        if (scan->stats_ids[i] == field_id)
+            return true;
+    return scan->all_stats || ei_predicate_uses(scan->filter, field_id);
+}
+
+int ei_table_plan_files(const struct ei_table_snapshot *s, const struct ei_table_scan *scan,
+                        struct ei_table_files *out, struct ei_error *e) {
     *out = (struct ei_table_files){0};
-    return s->table.format->plan_files(s, out, e);
+    return s->table.format->plan_files(s, scan != NULL ? scan : &(struct ei_table_scan){0}, out, e);
 }
 
 int ei_table_changes(const struct ei_table_snapshot *s, const struct ei_table_range *range,
                      struct ei_table_changes *out, struct ei_error *e) {
     *out = (struct ei_table_changes){0};
     return s->table.format->changes(s, range, out, e);
+}
+
+const char *ei_table_metadata_name(const struct ei_table_format *format, const char *name) {
+    for (const char *const *known = format->metadata_tables; known != NULL && *known != NULL;
+         known++)
+        if (strcasecmp(*known, name) == 0)
+            return *known;
+    return NULL;
+}
+
+int ei_table_metadata(const struct ei_table_snapshot *s, const char *name,
+                      struct ei_table_rows *out, struct ei_error *e) {
+    const char *known = ei_table_metadata_name(s->table.format, name);
+    *out = (struct ei_table_rows){0};
+    if (known == NULL)
+        return ei_fail(e, EI_UNSUPPORTED, "%s has the format %s, which has no metadata table %s",
+                       s->table.name, s->table.format->name, name);
+    return s->table.format->metadata_table(s, known, out, e);
 }
 
 struct ei_table_span ei_table_compact(const struct ei_table_snapshot *s) {

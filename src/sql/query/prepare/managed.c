@@ -37,7 +37,8 @@ static int open_version(const struct ei_query_host *h, const struct ei_table_def
     const struct ei_table_ref table = {ei_managed_format(d->format, e), d->key, d->source,
                                        ei_host_storage(h), h->memo};
     *out = (struct ei_table_snapshot){0};
-    return table.format != NULL ? ei_table_snapshot(&table, id, out, e) : -1;
+    return table.format != NULL ? ei_table_snapshot(&table, &(struct ei_table_version){id}, out, e)
+                                : -1;
 }
 
 /* If planning takes so long that the definition's snapshot expires, the latest one is read. */
@@ -75,7 +76,7 @@ static int load(const struct ei_prepare_input *in, duckdb_connection *c,
                 struct ei_table_facts **out, struct ei_error *e) {
     struct ei_table_files files;
     struct ei_buf list = {0};
-    int rc = ei_table_plan_files(s, &files, e);
+    int rc = ei_table_plan_files(s, NULL, &files, e);
     for (size_t i = 0; i < files.count; i++)
         if (only == NULL || ei_map_get(only, name_of(&files.items[i])) != NULL) {
             ei_buf_putc(&list, list.len == 0 ? '[' : ',');
@@ -137,7 +138,7 @@ static int open_part(const struct ei_prepare_input *in, const char *name,
     size_t first = strtoul(span + 1, &end, 10),
            behind = *end == '-' ? strtoul(end + 1, NULL, 10) : 0;
     bool planned = ei_may_select(in, d, e) == 0 && open_version(in->host, d, id, s, e) == 0 &&
-                   ei_table_plan_files(s, &files, e) == 0;
+                   ei_table_plan_files(s, NULL, &files, e) == 0;
     for (size_t i = first; i < EI_MIN(behind, files.count); i++)
         (void)ei_map_put(names, name_of(&files.items[i]), names);
     ei_table_files_release(&files);

@@ -215,29 +215,29 @@ struct binding {
 };
 
 /* By its name, or $1 as the first of those without one. */
-static const struct ei_value *find_value(const struct binding *x, const char *name) {
+static const struct ei_parameter *find_value(const struct binding *x, const char *name) {
     char *end;
     unsigned long place = strtoul(name, &end, 10);
     for (size_t i = 0; i < x->values->count; i++) {
-        const struct ei_value *v = &x->values->items[i];
+        const struct ei_parameter *v = &x->values->items[i];
         if (v->name != NULL ? strcasecmp(v->name, name) == 0 : *end == '\0' && place == i + 1)
             return v;
     }
     return NULL;
 }
 
-static int literal_sql(const char *name, const struct ei_value *v, struct ei_buf *sql,
+static int literal_sql(const char *name, const struct ei_parameter *v, struct ei_buf *sql,
                        struct ei_error *e) {
-    if (v->kind == EI_VALUE_OTHER)
+    if (v->kind == EI_PARAMETER_OTHER)
         return ei_fail(e, EI_UNSUPPORTED,
                        "parameter $%s must be a string, a number, true, false or null", name);
-    if (v->kind == EI_VALUE_TEXT && strlen(v->text) != v->length)
+    if (v->kind == EI_PARAMETER_TEXT && strlen(v->text) != v->length)
         return ei_fail(e, EI_INVALID, "parameter $%s contains a NUL character", name);
     ei_buf_puts(sql, v->type != NULL ? "SELECT CAST(" : "SELECT ");
-    if (v->kind == EI_VALUE_TEXT)
+    if (v->kind == EI_PARAMETER_TEXT)
         ei_buf_sql_string(sql, v->text);
     else
-        ei_buf_puts(sql, v->kind == EI_VALUE_NULL ? "NULL" : v->text);
+        ei_buf_puts(sql, v->kind == EI_PARAMETER_NULL ? "NULL" : v->text);
     if (v->type != NULL)
         ei_buf_printf(sql, " AS %s)", v->type);
     return 0;
@@ -246,7 +246,7 @@ static int literal_sql(const char *name, const struct ei_value *v, struct ei_buf
 /* The value becomes a constant of the tree: it is never read as SQL of the user's. */
 static int put_value(struct binding *x, struct json_object *node) {
     char *name = ei_strdup(ei_tree_str(node, "identifier"));
-    const struct ei_value *value = find_value(x, name);
+    const struct ei_parameter *value = find_value(x, name);
     struct json_object *tree = NULL;
     struct ei_buf sql = {0};
     int rc = value != NULL

@@ -148,7 +148,7 @@ Eider__V1__Asker *ei_query_asker(struct ei_query *q) {
 static void copy_values(const struct ei_ask *ask, struct ei_values *out) {
     *out = (struct ei_values){ei_calloc(ask->value_count, sizeof *out->items), ask->value_count};
     for (size_t i = 0; i < out->count; i++) {
-        const struct ei_value *v = &ask->values[i];
+        const struct ei_parameter *v = &ask->values[i];
         out->items[i] = *v;
         out->items[i].name = ei_strdup(v->name);
         out->items[i].text = v->text == NULL ? NULL : ei_strndup(v->text, v->length);

@@ -5,6 +5,7 @@
 
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
+#include "storage/connector/fields.h"
 #include "sql/runtime/types/type.h"
 #include "sql/duck/zones.h"
 #include "storage/connector/database/settings.h"

@@ -2,7 +2,6 @@
 #ifndef EIDER_SOURCE_REMOTE_JDBC_H
 #define EIDER_SOURCE_REMOTE_JDBC_H
 
-#include "storage/connector/fields.h"
 #include "storage/source/remote/remote.h"
 
 /* Evaluates the call, and appends what every request about its table has. *out is to be released in
@@ -39,8 +38,8 @@ int ei_jdbc_parse_types(const char *option, const char *text, bool keep_lengths,
 int ei_jdbc_push_filters(const struct ei_scan_request *request, Eider__V1__Split *const *splits,
                          size_t count, struct ei_error *e);
 enum ei_jdbc_time { EI_JDBC_DATE, EI_JDBC_CLOCK, EI_JDBC_UTC };
-/* For a column of that kind. MySQL's literals cannot name a zone. */
-enum ei_jdbc_time ei_jdbc_time_form(enum ei_field_kind kind, bool is_mysql);
+/* For a column of that enum ei_field_kind. MySQL's literals cannot name a zone. */
+enum ei_jdbc_time ei_jdbc_time_form(unsigned kind, bool is_mysql);
 /* Appends a date or a timestamp as a literal. False: it is not in the years 1000 to 9999. */
 bool ei_jdbc_put_time(int64_t seconds, enum ei_jdbc_time form, struct ei_buf *sql);
 

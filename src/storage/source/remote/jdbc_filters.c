@@ -12,6 +12,7 @@
 #include "storage/source/remote/jdbc.h"
 
 #include "foundation/base/mem.h"
+#include "storage/connector/fields.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +26,7 @@
 #define MYSQL_LAST_S 2147300000
 #define INTEGERS "TINYINT SMALLINT INTEGER BIGINT HUGEINT UTINYINT USMALLINT UINTEGER UBIGINT"
 
-enum ei_jdbc_time ei_jdbc_time_form(enum ei_field_kind kind, bool is_mysql) {
+enum ei_jdbc_time ei_jdbc_time_form(unsigned kind, bool is_mysql) {
     return kind == EI_FIELD_DATE                       ? EI_JDBC_DATE
            : kind == EI_FIELD_TIMESTAMPTZ && !is_mysql ? EI_JDBC_UTC
                                                        : EI_JDBC_CLOCK;

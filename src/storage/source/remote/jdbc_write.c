@@ -4,6 +4,7 @@
 
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
+#include "storage/connector/fields.h"
 #include "foundation/wire/sink.h"
 
 #include <inttypes.h>

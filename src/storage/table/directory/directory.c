@@ -8,12 +8,14 @@
 
 #define REMOVED_AT_ONCE_MAX 100 /* files; the staging directory of more is left to the abort */
 
-static int snapshot(struct ei_table_snapshot *s, const char *id, struct ei_error *e) {
+static int snapshot(struct ei_table_snapshot *s, const struct ei_table_version *at,
+                    struct ei_error *e) {
     s->id = "";
     s->directory = s->table.location;
-    return id == NULL ? 0
-                      : ei_fail(e, EI_UNSUPPORTED, "%s is a directory, which keeps no versions",
-                                s->table.name);
+    return at->id == NULL && !at->by_time
+               ? 0
+               : ei_fail(e, EI_UNSUPPORTED, "%s is a directory, which keeps no versions",
+                         s->table.name);
 }
 
 static bool is_hidden(const char *name, bool directory) {
@@ -24,8 +26,8 @@ static bool is_hidden_or_no_partition(const char *name, bool directory) {
     return is_hidden(name, directory) || (directory && strchr(name, '=') == NULL);
 }
 
-static int plan_files(const struct ei_table_snapshot *s, struct ei_table_files *out,
-                      struct ei_error *e) {
+static int plan_files(const struct ei_table_snapshot *s, const struct ei_table_scan *scan,
+                      struct ei_table_files *out, struct ei_error *e) {
     unsigned listing = s->table.listing;
     const struct ei_find_rules rules = {
         .directories = true,
@@ -52,7 +54,7 @@ static int changes(const struct ei_table_snapshot *s, const struct ei_table_rang
                    struct ei_table_changes *out, struct ei_error *e) {
     struct ei_table_files *files = &out->files;
     size_t kept = 0;
-    int rc = plan_files(s, files, e);
+    int rc = plan_files(s, NULL, files, e);
     for (size_t i = 0; rc == 0 && i < files->count; i++)
         if (files->items[i].bytes > 0 && range->is_new(range->data, &files->items[i]))
             files->items[kept++] = files->items[i];

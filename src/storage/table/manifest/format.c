@@ -25,9 +25,10 @@ static int read_manifest(struct ei_table_snapshot *s, struct ei_manifest *m, str
     return found > 0 ? 0 : -1;
 }
 
-static int snapshot(struct ei_table_snapshot *s, const char *id, struct ei_error *e) {
-    const char *path = s->table.location, *slash = strrchr(path, '/');
-    if (slash == NULL || (id != NULL && strchr(id, '/') != NULL))
+static int snapshot(struct ei_table_snapshot *s, const struct ei_table_version *at,
+                    struct ei_error *e) {
+    const char *path = s->table.location, *slash = strrchr(path, '/'), *id = at->id;
+    if (slash == NULL || at->by_time || (id != NULL && strchr(id, '/') != NULL))
         return ei_fail(e, EI_INVALID, "table %s has no such version", s->table.name);
     s->directory = ei_arena_strndup(&s->memory, path, (size_t)(slash - path));
     if (id != NULL)
@@ -50,8 +51,8 @@ static void add_file(const struct ei_table_snapshot *s, struct ei_table_file fil
     free(path);
 }
 
-static int plan_files(const struct ei_table_snapshot *s, struct ei_table_files *out,
-                      struct ei_error *e) {
+static int plan_files(const struct ei_table_snapshot *s, const struct ei_table_scan *scan,
+                      struct ei_table_files *out, struct ei_error *e) {
     const struct ei_manifest *m = s->state;
     for (size_t i = 0; i < m->files.count; i++)
         add_file(s, m->files.items[i], out);
