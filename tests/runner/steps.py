@@ -103,10 +103,11 @@ def simulations(full):
 def oracle(full):
     def step(program, *arguments):
         arguments = [str(a[full] if isinstance(a, tuple) else a) for a in arguments]
-        return on_build("release", f"oracle: {program} {' '.join(arguments)}",
+        return on_build("release", " ".join(["oracle:", program, *arguments]),
                         [f"tests/oracle/{program}.py", *arguments], "exit code")
     yield step("run", "--sample", (5, 1))
     yield step("run", "--workers", 3, "--cores", 1, "--ways", "shuffle", "--sample", (48, 16), "--kills", 1)
+    yield step("unoptimized")
     yield step("fuzz", "--count", (150, 1000))
     yield step("fuzz", "--one-process", "--count", (200, 1000), "--stride", (53, 11))
 
