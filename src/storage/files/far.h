@@ -13,10 +13,11 @@ struct ei_far {              /* the first five are given, the rest begins as zer
     const char *user, *accounts;
     const char *name; /* that another cluster knows her by; NULL: as this process's account */
     struct ei_s3_keys *keys;
-    void *curl;           /* its handle, with the open connections */
-    uint64_t requests;    /* made to other stores */
-    uint64_t last_server; /* a hash of the last one that answered */
-    int64_t gave_up_us;   /* when retries were last given up; 0: a request has succeeded since */
+    const char *list_after; /* listing a directory may leave out the names before this one */
+    void *curl;             /* its handle, with the open connections */
+    uint64_t requests;      /* made to other stores */
+    uint64_t last_server;   /* a hash of the last one that answered */
+    int64_t gave_up_us;     /* when retries were last given up; 0: a request has succeeded since */
 };
 void ei_far_release(struct ei_far *f);
 void ei_far_forget_keys(struct ei_far *f); /* they are looked for again */

@@ -48,6 +48,11 @@ static int get_page(const struct ei_foreign *at, const char *prefix, bool deep, 
     ei_buf_printf(&query, "%s%sencoding-type=url&list-type=2&max-keys=%u&prefix=",
                   token[0] != '\0' ? "&" : "", deep ? "" : "delimiter=%2F&", keys);
     ei_http_put_escaped(&query, prefix);
+    if (!deep && token[0] == '\0' && at->far->list_after != NULL) {
+        ei_buf_puts(&query, "&start-after=");
+        ei_http_put_escaped(&query, prefix);
+        ei_http_put_escaped(&query, at->far->list_after);
+    }
     int rc = ei_s3_ask(at, &(struct ei_s3_request){"GET", "/", query.data}, page, e);
     ei_buf_release(&query);
     const char *next = ei_files_text(*page, "NextContinuationToken");

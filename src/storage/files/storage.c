@@ -51,7 +51,13 @@ void ei_storage_list_release(struct ei_storage_list *l) {
     *l = (struct ei_storage_list){0};
 }
 
+static bool is_wanted(const struct ei_storage_list *l, const char *name) {
+    return l->after == NULL || strcmp(name, l->after) > 0;
+}
+
 static void add(struct ei_storage_list *l, struct ei_storage_entry entry) {
+    if (!is_wanted(l, entry.name))
+        return;
     entry.name = ei_arena_strdup(&l->memory, entry.name);
     EI_GROW(l->items, l->count, l->capacity);
     l->items[l->count++] = entry;
@@ -60,7 +66,7 @@ static void add(struct ei_storage_list *l, struct ei_storage_entry entry) {
 /* A file that has just been removed is left out. */
 static void add_local(struct ei_storage_list *l, int directory, const char *name) {
     struct stat st;
-    if (fstatat(directory, name, &st, 0) == 0)
+    if (is_wanted(l, name) && fstatat(directory, name, &st, 0) == 0)
         add(l, (struct ei_storage_entry){name, S_ISDIR(st.st_mode), st.st_size,
                                          st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000});
 }
@@ -88,7 +94,10 @@ static int sorted(struct ei_storage_list *l, int rc) {
 static int list_remote(const struct ei_storage *s, const char *uri, struct ei_storage_list *out,
                        struct ei_error *e) {
     struct ei_far *f = remote(s);
-    int rc = ei_agent_give(f, ei_far_list(f, EI_FAR_INSIDE, uri, add_remote, out, e));
+    f->list_after = out->after;
+    int rc = ei_far_list(f, EI_FAR_INSIDE, uri, add_remote, out, e);
+    f->list_after = NULL;
+    rc = ei_agent_give(f, rc);
     return sorted(out, rc != 0 && e->code == EI_NOT_FOUND ? 0 : rc);
 }
 

@@ -31,6 +31,7 @@ struct ei_storage_list { /* in the order of the names */
     struct ei_storage_entry *items;
     size_t count, capacity;
     struct ei_arena memory;
+    const char *after; /* if the caller sets it, only greater names are listed */
 };
 void ei_storage_list_release(struct ei_storage_list *l);
 

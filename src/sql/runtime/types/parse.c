@@ -306,7 +306,10 @@ static struct ei_spark_type from_json(struct ei_arena *a, struct json_object *o,
 struct ei_spark_type ei_spark_schema_read(struct ei_arena *a, const char *text) {
     if (*behind_spaces(text) != '{' && *behind_spaces(text) != '"')
         return ei_spark_ddl_parse(a, text);
-    struct json_object *o = json_tokener_parse(text);
+    /* A struct takes three levels of JSON. */
+    struct json_tokener *tokener = json_tokener_new_ex(4 * EI_SPARK_TYPE_DEPTH_MAX);
+    struct json_object *o = json_tokener_parse_ex(tokener, text, -1);
+    json_tokener_free(tokener);
     struct ei_spark_type t = from_json(a, o, 0);
     json_object_put(o);
     return t;
