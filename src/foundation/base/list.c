@@ -43,6 +43,13 @@ char *ei_arena_adopt(struct ei_arena *a, char *text) {
     return copy;
 }
 
+char *ei_arena_lower(struct ei_arena *a, const char *text) {
+    char *copy = ei_arena_strndup(a, text, strlen(text));
+    for (char *p = copy; *p != '\0'; p++)
+        *p = *p >= 'A' && *p <= 'Z' ? (char)(*p - 'A' + 'a') : *p;
+    return copy;
+}
+
 char *ei_arena_printf(struct ei_arena *a, const char *fmt, ...) {
     struct ei_buf text = {0};
     va_list ap;

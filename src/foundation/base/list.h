@@ -32,6 +32,7 @@ struct ei_options ei_options_copy(struct ei_arena *a, struct ei_options list);
 
 char *ei_arena_strdup(struct ei_arena *a, const char *text); /* NULL gives NULL */
 char *ei_arena_adopt(struct ei_arena *a, char *text);        /* the same, and frees the text */
+char *ei_arena_lower(struct ei_arena *a, const char *text);
 char *ei_arena_printf(struct ei_arena *a, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 const char *ei_quoted_name(struct ei_arena *a, const char *name);   /* for SQL; NULL gives "" */

@@ -59,6 +59,9 @@ int ei_need_definition(struct ei_compiler *c, struct ei_table_catalog *catalog,
         ei_spark_fail_from(c->fail, &e);
         return -1;
     }
+    struct ei_table_catalog *root = c->ask->catalog;
+    if (found->definition != NULL && root->ops->describe != NULL)
+        found->definition = root->ops->describe(root, found->definition);
     *out = record(c, kept != NULL ? kept : found)->definition;
     if (kept != NULL && *out != NULL) /* other threads read it too */
         *out = ei_definition_copy(c->arena, *out);

@@ -23,9 +23,10 @@ int ei_drop_table(struct ei_compiler *c, const struct ei_spark_command *command,
     if (view ? o->kind != EI_OBJECT_VIEW : o->kind == EI_OBJECT_VIEW && o->from_spark)
         return EI_REJECT(c, "WRONG_COMMAND_FOR_OBJECT_TYPE", "%s is a %s. Use DROP %s instead.",
                          ei_object_title(c, o), view ? "table" : "view", view ? "TABLE" : "VIEW");
-    ei_deed_add_for(c, deed,
-                    o->kind == EI_OBJECT_VIEW ? EI_STATEMENT_DROP_VIEW : EI_STATEMENT_DROP_TABLE, o)
-        ->if_exists = true;
+    struct ei_statement *s = ei_deed_add_for(
+        c, deed, o->kind == EI_OBJECT_VIEW ? EI_STATEMENT_DROP_VIEW : EI_STATEMENT_DROP_TABLE, o);
+    s->if_exists = true;
+    s->cascade = command->cascade; /* PURGE */
     return 0;
 }
 
@@ -48,6 +49,9 @@ int ei_rename_table(struct ei_compiler *c, const struct ei_spark_command *comman
     struct ei_strings name = {0};
     if (o == NULL)
         return -1;
+    if (o->attached != NULL && (command->other.count == 1 ||
+                                strcasecmp(command->other.items[0], ei_object_catalog(o)) != 0))
+        EI_APPEND(c, &name, ei_object_catalog(o));
     if (command->other.count == 1)
         EI_APPEND(c, &name, o->database);
     for (size_t i = 0; i < command->other.count; i++)
@@ -236,7 +240,10 @@ int ei_create_database(struct ei_compiler *c, const struct ei_spark_command *com
                                "Cannot create schema `%s` because it already exists. Choose a "
                                "different name, drop it, or add IF NOT EXISTS.",
                                o->name);
-    if (command->location != NULL)
+    o->location = command->location != NULL
+                      ? ei_io_absolute_path(c, ei_io_local_path(command->location))
+                      : NULL;
+    if (o->location != NULL && o->attached == NULL)
         return EI_REFUSE(c, "The LOCATION of a database is not supported: give each table its own");
     o->kind = EI_OBJECT_DATABASE;
     if (ei_check_new(c, o) != 0)
@@ -271,8 +278,9 @@ int ei_drop_database(struct ei_compiler *c, const struct ei_spark_command *comma
                          "Cannot drop the schema `%s` because it contains objects. Use DROP "
                          "SCHEMA ... CASCADE to drop them too.",
                          o->name);
-    struct ei_statement *s = ei_deed_add(c, deed, EI_STATEMENT_DROP_DATABASE);
-    s->name = o->name;
+    if (o->kind == EI_OBJECT_MISSING)
+        return 0;
+    struct ei_statement *s = ei_deed_add_for(c, deed, EI_STATEMENT_DROP_DATABASE, o);
     s->if_exists = true;
     s->cascade = command->cascade;
     return 0;

@@ -125,23 +125,22 @@ static const struct ei_rel *one_value(struct ei_compiler *c, const char *column,
 
 static const struct ei_rel *report(struct ei_compiler *c, const char *columns,
                                    struct ei_objects list, bool views) {
-    static const char *const TYPES[] = {[EI_OBJECT_MANAGED] = "MANAGED",
-                                        [EI_OBJECT_EXTERNAL] = "EXTERNAL",
-                                        [EI_OBJECT_VIEW] = "VIEW",
-                                        [EI_OBJECT_TEMPORARY] = "TEMPORARY",
-                                        [EI_OBJECT_FUNCTION] = "sqlFunction"};
     struct ei_report r = {c, columns};
     bool functions = strcmp(columns, FUNCTIONS) == 0;
     for (size_t i = 0; i < list.count; i++) {
         const struct ei_object *o = &list.items[i];
         bool temporary = o->kind == EI_OBJECT_TEMPORARY;
         if (o->kind == EI_OBJECT_DATABASE)
-            EI_ROW(&r, o->name, EI_SPARK_CATALOG, o->comment, "");
+            EI_ROW(&r, o->name, ei_object_catalog(o), o->comment,
+                   o->location != NULL ? o->location : "");
         else if (!views || o->kind >= EI_OBJECT_VIEW)
-            EI_ROW(&r, o->name, temporary ? NULL : EI_SPARK_CATALOG,
+            EI_ROW(&r, o->name, temporary ? NULL : ei_object_catalog(o),
                    functions && temporary ? NULL : o->database,
                    o->comment != NULL && o->comment[0] != '\0' ? o->comment : NULL,
-                   functions && temporary ? "" : TYPES[o->kind], ei_flag(temporary));
+                   functions   ? (temporary ? "" : "sqlFunction")
+                   : temporary ? "TEMPORARY"
+                               : ei_object_type(o),
+                   ei_flag(temporary));
     }
     return ei_report_rel(&r);
 }
@@ -234,10 +233,12 @@ const struct ei_rel *ei_answer_call(struct ei_compiler *c, const struct ei_spark
     case PB_CATALOG_CURRENT_DATABASE:
         return one_value(c, "value", ei_current_database(c));
     case PB_CATALOG_CURRENT_CATALOG:
-        return one_value(c, "value", EI_SPARK_CATALOG);
+        return one_value(c, "value", ei_current_catalog(c));
     case PB_CATALOG_LIST_CATALOGS:
-        if (ei_name_matches(c, first, EI_SPARK_CATALOG))
-            EI_ROW(&catalogs, EI_SPARK_CATALOG, NULL);
+        if (ei_list_catalogs(c, first, &list) != 0)
+            return NULL;
+        for (size_t i = 0; i < list.count; i++)
+            EI_ROW(&catalogs, list.items[i].name, NULL);
         return ei_report_rel(&catalogs);
     case PB_CATALOG_LIST_DATABASES:
         return ei_list_databases(c, first, &list) == 0 ? report(c, DATABASES, list, false) : NULL;

@@ -22,8 +22,9 @@
 #include "spark/tree/command.h"
 #include "spark/tree/literal.h"
 #include "spark/tree/seams.h"
+#include "spark/commands/current.h"
 
-#define EI_SPARK_CATALOG "spark_catalog"
+#define EI_SPARK_CATALOG EI_SESSION_CATALOG
 #define EI_GLOBAL_TEMP "global_temp"
 
 /* Fail as ei_analysis_error() and ei_unsupported() do, in a function that returns an int. */
@@ -34,7 +35,7 @@
 
 enum ei_object_kind {
     EI_OBJECT_MISSING,
-    EI_OBJECT_MANAGED,
+    EI_OBJECT_MANAGED, /* any table with snapshots */
     EI_OBJECT_EXTERNAL,
     EI_OBJECT_VIEW,
     EI_OBJECT_TEMPORARY, /* a view of the session */
@@ -49,7 +50,8 @@ struct ei_object { /* a table, a view, a database or a function */
     bool database_exists, cached, from_spark, hive;
     const char *comment, *owner, *source;
     const struct ei_spark_view *view;
-    struct ei_table_catalog *attached; /* that the first part of its name stands for, or NULL */
+    struct ei_table_catalog *attached; /* its catalog, unless that is the cluster's own */
+    const struct ei_table_definition *definition; /* that it was made from, or NULL */
     struct ei_options remote; /* of a table in a database: the options of the format jdbc */
     struct ei_options stored; /* the names and DuckDB types of a managed table's columns */
     struct ei_column_definitions columns;
@@ -63,12 +65,17 @@ struct ei_object { /* a table, a view, a database or a function */
     struct ei_strings text_columns;
 };
 
-const char *ei_current_database(const struct ei_compiler *c);
+const char *ei_object_catalog(const struct ei_object *o);
+const char *ei_object_type(const struct ei_object *o); /* MANAGED, EXTERNAL or VIEW */
+struct ei_strings ei_namespace_levels(struct ei_compiler *c, const char *database);
+/* The Delta or Iceberg table at a path, as the program wrote it. */
+struct ei_object *ei_find_by_path(struct ei_compiler *c, const char *format, const char *path);
 const char *ei_lower(struct ei_compiler *c, const char *text);
 /* Each is of the kind MISSING if there is no such thing. `ending` is "", or "()" for a function. */
 struct ei_object *ei_find_permanent(struct ei_compiler *c, struct ei_strings name,
                                     const char *ending);
 struct ei_object *ei_find_table(struct ei_compiler *c, struct ei_strings name); /* or any view */
+/* A catalog alone is MISSING, with "" as its `database`. */
 struct ei_object *ei_find_database(struct ei_compiler *c, struct ei_strings name);
 /* These fail if it is missing. */
 struct ei_object *ei_need_table(struct ei_compiler *c, struct ei_strings name);
@@ -85,7 +92,7 @@ struct ei_objects {
     struct ei_object *items;
     size_t count;
 };
-/* Appends those of a database, or with NULL the databases, with only kind, names and comment. */
+/* Appends those of a database or catalog, with only kind, names and comment. */
 int ei_list_objects(struct ei_compiler *c, enum ei_catalog_space space,
                     const struct ei_object *database, struct ei_objects *out);
 
@@ -162,6 +169,7 @@ static inline const char *ei_flag(bool value) {
 /* Spark's patterns of names, such as "a*|b"; NULL matches all. */
 bool ei_name_matches(struct ei_compiler *c, const char *pattern, const char *name);
 /* Sorted. `database` must exist. */
+int ei_list_catalogs(struct ei_compiler *c, const char *pattern, struct ei_objects *out);
 int ei_list_databases(struct ei_compiler *c, const char *pattern, struct ei_objects *out);
 int ei_list_tables(struct ei_compiler *c, struct ei_strings database, const char *pattern,
                    struct ei_objects *out); /* and views, the temporary ones last */

@@ -121,8 +121,11 @@ static int make_room(struct ei_compiler *c, struct ei_object *o, enum ei_save_mo
             "Cannot create table or view %s because it already exists. Choose a "
             "different name, drop or replace the existing object, or add IF NOT EXISTS.",
             ei_object_title(c, o));
-    *o = (struct ei_object){
-        .database = o->database, .name = o->name, .key = o->key, .remote = o->remote};
+    *o = (struct ei_object){.database = o->database,
+                            .name = o->name,
+                            .key = o->key,
+                            .attached = o->attached,
+                            .remote = o->remote};
     return 1;
 }
 

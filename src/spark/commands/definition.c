@@ -26,8 +26,11 @@ void ei_object_define(struct ei_compiler *c, struct ei_object *o,
                                                 [EI_DEFINITION_DATABASE] = EI_OBJECT_DATABASE,
                                                 [EI_DEFINITION_FUNCTION] = EI_OBJECT_FUNCTION};
     bool stored =
-        (d->kind == EI_DEFINITION_MANAGED || d->name.catalog != NULL) && ei_definition_is_typed(d);
+        (ei_definition_has_snapshots(d) || d->name.catalog != NULL) && ei_definition_is_typed(d);
     o->kind = d->kind <= EI_DEFINITION_FUNCTION ? KINDS[d->kind] : EI_OBJECT_MISSING;
+    if (d->kind <= EI_DEFINITION_MANAGED)
+        o->kind = ei_definition_has_snapshots(d) ? EI_OBJECT_MANAGED : EI_OBJECT_EXTERNAL;
+    o->definition = d;
     o->source = d->source;
     o->owner = d->owner != NULL ? d->owner : "";
     o->comment = d->comment != NULL ? d->comment : "";
@@ -140,6 +143,8 @@ static struct ei_options settled(struct ei_compiler *c, struct ei_options change
 }
 
 static struct ei_table_name name_of(struct ei_compiler *c, const struct ei_object *o) {
+    if (o->attached != NULL)
+        return (struct ei_table_name){.name = o->key};
     if (strcmp(o->database, "default") == 0)
         return (struct ei_table_name){.name = o->name};
     /* Spark's database main is not the default one, as it is in Eider's SQL. */
@@ -155,6 +160,8 @@ struct ei_statement *ei_deed_add_for(struct ei_compiler *c, struct ei_spark_deed
         s->name = o->name;
     else
         s->table = name_of(c, o);
+    if (o->kind == EI_OBJECT_DATABASE && o->attached != NULL && o->database[0] != '\0')
+        s->table.catalog = o->attached->name;
     if (o->kind == EI_OBJECT_MANAGED) /* its values are in the order of these columns */
         s->definition.fingerprint = o->fingerprint;
     return s;

@@ -29,15 +29,45 @@ static const char *listed(struct ei_compiler *c, struct ei_options options) {
     return ei_keep_text(c, &text);
 }
 
+/* Spark shows Delta and Iceberg tables in the form of its second catalog API. */
+static void describe_open_table(struct ei_report *r, const struct ei_object *o) {
+    detail(r, "Name", ei_format(r->c, "%s.%s.%s", ei_object_catalog(o), o->database, o->name));
+    detail(r, "Type", ei_object_type(o));
+    detail(r, "Comment", o->comment);
+    detail(r, "Location", o->location);
+    detail(r, "Provider", o->format);
+    detail(r, "Owner", o->owner);
+    detail(r, "Table Properties", o->properties.count > 0 ? listed(r->c, o->properties) : "[]");
+}
+
+static struct ei_strings transforms_of(const struct ei_object *o) {
+    return o->definition != NULL ? o->definition->spark.transforms : (struct ei_strings){0};
+}
+
+static void describe_partitioning(struct ei_report *r, const struct ei_object *o) {
+    const struct ei_strings transforms = transforms_of(o);
+    if (transforms.count > 0) {
+        EI_ROW(r, "", "", "");
+        EI_ROW(r, "# Partitioning", "", "");
+    } else if (o->partition_by.count > 0) {
+        EI_ROW(r, "# Partition Information", "", "");
+        EI_ROW(r, "# col_name", "data_type", "comment");
+    }
+    for (size_t i = 0; i < transforms.count; i++)
+        EI_ROW(r, ei_format(r->c, "Part %zu", i), transforms.items[i], "");
+    for (size_t i = 0; transforms.count == 0 && i < o->partition_by.count; i++) {
+        int place = ei_column_place(r->c, o->columns, o->partition_by.items[i]);
+        if (place >= 0)
+            describe_column(r, &o->columns.items[place]);
+    }
+}
+
 static void describe_details(struct ei_report *r, const struct ei_object *o) {
-    detail(r, "Catalog", EI_SPARK_CATALOG);
+    detail(r, "Catalog", ei_object_catalog(o));
     detail(r, "Database", o->database);
     detail(r, "Table", o->name);
     detail(r, "Owner", o->owner);
-    detail(r, "Type",
-           o->kind == EI_OBJECT_VIEW      ? "VIEW"
-           : o->kind == EI_OBJECT_MANAGED ? "MANAGED"
-                                          : "EXTERNAL");
+    detail(r, "Type", ei_object_type(o));
     if (o->kind != EI_OBJECT_VIEW)
         detail(r, "Provider", o->format != NULL ? o->format : "parquet");
     detail(r, "Comment", o->comment);
@@ -95,19 +125,11 @@ const struct ei_rel *ei_describe_table(struct ei_compiler *c,
     }
     for (size_t i = 0; i < o->columns.count; i++)
         describe_column(&r, &o->columns.items[i]);
-    if (o->partition_by.count > 0) {
-        EI_ROW(&r, "# Partition Information", "", "");
-        EI_ROW(&r, "# col_name", "data_type", "comment");
-    }
-    for (size_t i = 0; i < o->partition_by.count; i++) {
-        int place = ei_column_place(c, o->columns, o->partition_by.items[i]);
-        if (place >= 0)
-            describe_column(&r, &o->columns.items[place]);
-    }
+    describe_partitioning(&r, o);
     if (command->extended && o->view == NULL) {
         EI_ROW(&r, "", "", "");
         EI_ROW(&r, "# Detailed Table Information", "", "");
-        describe_details(&r, o);
+        (ei_format_is_open(o->format) ? describe_open_table : describe_details)(&r, o);
     }
     describe_defaults(&r, o->columns);
     return ei_report_rel(&r);
@@ -140,8 +162,11 @@ const struct ei_rel *ei_show_details(struct ei_compiler *c,
     if (ei_list_tables(c, command->name, command->pattern, &list) != 0)
         return NULL;
     for (const struct ei_object *item = list.items; item < list.items + list.count; item++) {
-        struct ei_strings name =
-            item->database[0] != '\0' ? ei_strings_of(c, item->database) : (struct ei_strings){0};
+        struct ei_strings name = item->attached != NULL && item->attached->ops->source == NULL
+                                     ? ei_strings_of(c, ei_object_catalog(item))
+                                     : (struct ei_strings){0};
+        if (item->database[0] != '\0')
+            EI_APPEND(c, &name, item->database);
         EI_APPEND(c, &name, item->name);
         struct ei_object *o = ei_need_table(c, name);
         const char *text = o != NULL ? information(c, o) : NULL;
@@ -171,10 +196,10 @@ const struct ei_rel *ei_describe_database(struct ei_compiler *c,
     struct ei_buf pairs = {0};
     if (o == NULL)
         return NULL;
-    EI_ROW(&r, "Catalog Name", EI_SPARK_CATALOG);
+    EI_ROW(&r, "Catalog Name", ei_object_catalog(o));
     EI_ROW(&r, "Namespace Name", o->name);
     EI_ROW(&r, "Comment", o->comment);
-    EI_ROW(&r, "Location", "");
+    EI_ROW(&r, "Location", o->location != NULL ? o->location : "");
     EI_ROW(&r, "Owner", o->owner);
     const struct ei_options all = ei_sorted_options(c, o->properties);
     for (size_t i = 0; i < all.count; i++)
@@ -282,20 +307,26 @@ const struct ei_rel *ei_show_create(struct ei_compiler *c, const struct ei_spark
     if (o == NULL || ei_read_object(c, o) == NULL)
         return NULL;
     bool view = o->kind == EI_OBJECT_VIEW;
-    ei_buf_printf(&b, "CREATE %s%s.", view ? "VIEW " : "TABLE " EI_SPARK_CATALOG ".", o->database);
+    ei_buf_printf(&b, "CREATE %s%s.",
+                  view ? "VIEW " : ei_format(c, "TABLE %s.", ei_object_catalog(o)), o->database);
     put_name(c, &b, o->name);
     put_columns(c, &b, o);
     if (!view)
         ei_buf_printf(&b, "\nUSING %s", o->format != NULL ? o->format : "parquet");
     put_pairs(c, &b, "OPTIONS", o->options);
-    for (size_t i = 0; i < o->partition_by.count; i++) {
+    const struct ei_strings transforms = transforms_of(o),
+                            keys = transforms.count > 0 ? transforms : o->partition_by;
+    for (size_t i = 0; i < keys.count; i++) {
         ei_buf_puts(&b, i == 0 ? "\nPARTITIONED BY (" : ", ");
-        put_name(c, &b, o->partition_by.items[i]);
+        if (transforms.count > 0)
+            ei_buf_puts(&b, keys.items[i]);
+        else
+            put_name(c, &b, keys.items[i]);
     }
-    ei_buf_puts(&b, o->partition_by.count > 0 ? ")" : "");
+    ei_buf_puts(&b, keys.count > 0 ? ")" : "");
     if (o->comment[0] != '\0')
         put_string(&b, "\nCOMMENT ", o->comment);
-    if (o->location != NULL)
+    if (o->location != NULL && !ei_table_is_own(o->definition))
         put_string(&b, "\nLOCATION ", o->location);
     put_pairs(c, &b, "TBLPROPERTIES", o->properties);
     if (view)

@@ -105,8 +105,10 @@ static const struct ei_rel *scan(struct ei_compiler *c, struct ei_object *o) {
     ei_source_add(c, &c->sources, EI_SPARK_SOURCE_TABLE, o->key);
     if (o->location != NULL)
         ei_source_add(c, &c->sources, EI_SPARK_SOURCE_PATH, o->location);
-    const char *from = o->attached != NULL ? o->source : ei_quote_name(c, o->key);
-    if (o->location != NULL && ei_io_check_table_calendar(c, o->key, o->source) != 0)
+    const char *from =
+        o->attached != NULL && o->remote.count > 0 ? o->source : ei_quote_name(c, o->key);
+    bool plain = o->location != NULL && o->kind == EI_OBJECT_EXTERNAL && o->attached == NULL;
+    if (plain && ei_io_check_table_calendar(c, o->key, o->source) != 0)
         return NULL;
     c->answer->ignores_missing |=
         o->location != NULL && ei_compiler_flag(c, "spark.sql.files.ignoreMissingFiles");
@@ -120,8 +122,7 @@ static const struct ei_rel *scan(struct ei_compiler *c, struct ei_object *o) {
     struct ei_rel *rel = stored.count > 0 ? ei_rel_scan_of(c, from, &stored) : ei_rel_scan(c, from);
     if (rel == NULL)
         return NULL;
-    rel->scan.of_files =
-        o->location != NULL && !o->cached && ei_column_place(c, o->columns, "filename") < 0;
+    rel->scan.of_files = plain && !o->cached && ei_column_place(c, o->columns, "filename") < 0;
     struct ei_column_definitions found = ei_columns_of_rows(c, rel);
     for (size_t i = 0; i < found.count; i++) {
         struct ei_attribute *a = &rel->columns.items[i];
@@ -228,10 +229,10 @@ const struct ei_rel *ei_read_object(struct ei_compiler *c, struct ei_object *o) 
         o->columns = ei_columns_of_rows(c, rows);
     struct ei_rel *named = ei_rel_alias(c, rows, o->name, (struct ei_strings){0});
     if (o->view == NULL)
-        EI_APPEND(c, &named->alias.qualifier,
-                  o->attached != NULL ? o->attached->name : EI_SPARK_CATALOG);
-    if (o->database[0] != '\0')
-        EI_APPEND(c, &named->alias.qualifier, o->database);
+        EI_APPEND(c, &named->alias.qualifier, ei_object_catalog(o));
+    const struct ei_strings levels = ei_namespace_levels(c, o->database);
+    for (size_t i = 0; i < levels.count; i++)
+        EI_APPEND(c, &named->alias.qualifier, levels.items[i]);
     return ei_analyze(c, named);
 }
 
@@ -262,7 +263,8 @@ static const struct ei_rel *read_directory(struct ei_compiler *c, const struct e
 
 static const struct ei_rel *read_named(struct ei_compiler *c, const struct ei_rel *table) {
     struct ei_strings name = table->table.name;
-    if (name.count == 2 && strpbrk(name.items[1], "/.") != NULL)
+    if (name.count == 2 && strpbrk(name.items[1], "/.") != NULL &&
+        !ei_format_is_open(name.items[0]))
         return read_files(c, table);
     struct ei_object *o = ei_find_table(c, name);
     if (o == NULL)

@@ -12,17 +12,23 @@
 
 static int use(struct ei_compiler *c, const struct ei_spark_command *command,
                struct ei_spark_deed *deed) {
-    const char *catalog = command->name.count == 1 ? command->name.items[0] : command->key;
-    if (catalog != NULL && strcasecmp(catalog, EI_SPARK_CATALOG) == 0)
-        return 0;
-    if (command->key != NULL)
+    const struct ei_object *o =
+        ei_find_database(c, command->key != NULL ? ei_strings_of(c, command->key) : command->name);
+    if (o == NULL)
+        return -1;
+    const char *catalog = ei_object_catalog(o);
+    bool whole = o->database[0] == '\0';
+    if (command->key != NULL && !whole)
         return EI_REJECT(c, "CATALOG_NOT_FOUND",
-                         "The catalog `%s` was not found: there is only " EI_SPARK_CATALOG ".",
-                         command->key);
-    const struct ei_object *o = ei_need_database(c, command->name);
+                         "The catalog `%s` was not found: SHOW CATALOGS lists them.", command->key);
+    if (whole && strcasecmp(catalog, ei_current_catalog(c)) == 0)
+        return 0;
     deed->setting = EI_SPARK_DATABASE;
-    deed->value = o != NULL ? o->name : NULL;
-    return o != NULL ? 0 : -1;
+    deed->value = strcmp(catalog, EI_SPARK_CATALOG) != 0
+                      ? ei_format(c, "%s:%s", catalog, o->database)
+                  : whole ? "default"
+                          : o->name;
+    return whole || ei_need_database(c, command->name) != NULL ? 0 : -1;
 }
 
 /* In hexadecimal digits, so that none of its characters means anything to the parser. */

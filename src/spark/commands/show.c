@@ -22,8 +22,10 @@ static const struct ei_expr *cell(struct ei_compiler *c, const char *text, char 
     if (mark != ']')
         return mark == '?' ? ei_literal_bool(c, strcmp(text, "true") == 0)
                            : ei_literal_string(c, text);
-    struct ei_exprs items =
-        text[0] != '\0' ? EI_EXPRS(c, ei_literal_string(c, text)) : (struct ei_exprs){0};
+    const struct ei_strings levels = ei_namespace_levels(c, text);
+    struct ei_exprs items = {0};
+    for (size_t i = 0; i < levels.count; i++)
+        EI_APPEND(c, &items, ei_literal_string(c, levels.items[i]));
     return ei_expr_cast(c, ei_expr_call(c, "array", items), list, EI_CAST_ANSI);
 }
 
@@ -100,31 +102,46 @@ static void add(struct ei_compiler *c, struct ei_objects *list, enum ei_object_k
         ((struct ei_object){.kind = kind, .database = database, .name = name, .comment = comment}));
 }
 
-int ei_list_databases(struct ei_compiler *c, const char *pattern, struct ei_objects *out) {
-    if (ei_list_objects(c, EI_CATALOG_DATABASES, NULL, out) != 0)
+int ei_list_catalogs(struct ei_compiler *c, const char *pattern, struct ei_objects *out) {
+    static const char PREFIX[] = "spark.sql.catalog.";
+    const struct ei_map *settings = c->ask->settings;
+    if (ei_list_objects(c, EI_CATALOG_CONNECTIONS, &(struct ei_object){.database = "", .name = ""},
+                        out) != 0)
         return -1;
-    add(c, out, EI_OBJECT_DATABASE, "", "default", "default database");
+    for (size_t i = 0; settings != NULL && i < settings->count; i++) {
+        const char *key = settings->entries[i].name;
+        if (strncmp(key, PREFIX, strlen(PREFIX)) == 0 && strchr(key + strlen(PREFIX), '.') == NULL)
+            add(c, out, EI_OBJECT_DATABASE, "", key + strlen(PREFIX), "");
+    }
+    add(c, out, EI_OBJECT_DATABASE, "", EI_SPARK_CATALOG, "");
     choose(c, pattern, out);
     return 0;
 }
 
-static int list_databases_in(struct ei_compiler *c, struct ei_strings catalog, const char *pattern,
+static int list_databases_in(struct ei_compiler *c, struct ei_strings name, const char *pattern,
                              struct ei_objects *out) {
-    if (catalog.count != 1)
-        return ei_list_databases(c, pattern, out);
-    const struct ei_object *first = ei_find_database(c, catalog);
-    if (first != NULL && first->attached == NULL)
-        return ei_list_databases(c, pattern, out);
-    if (first == NULL || ei_list_objects(c, EI_CATALOG_DATABASES, first, out) != 0)
+    name = name.count > 0 ? name : ei_strings_of(c, ei_current_catalog(c));
+    const struct ei_object *parent = ei_find_database(c, name);
+    if (parent != NULL && parent->attached == NULL) {
+        add(c, out, EI_OBJECT_DATABASE, "", "default", "default database");
+        parent = ei_find_database(c, ei_strings_of(c, EI_SPARK_CATALOG));
+    } else if (parent != NULL && parent->database[0] != '\0') {
+        parent = ei_need_database(c, name);
+    }
+    if (parent == NULL || ei_list_objects(c, EI_CATALOG_DATABASES, parent, out) != 0)
         return -1;
     choose(c, pattern, out);
     return 0;
+}
+
+int ei_list_databases(struct ei_compiler *c, const char *pattern, struct ei_objects *out) {
+    return list_databases_in(c, (struct ei_strings){0}, pattern, out);
 }
 
 static int add_permanent(struct ei_compiler *c, struct ei_strings database, bool functions,
                          struct ei_objects *out) {
     const struct ei_object *base = ei_find_database(c, database);
-    if (base != NULL && (base->attached == NULL || functions))
+    if (base != NULL && (base->attached == NULL || base->database[0] != '\0'))
         base = ei_need_database(c, database);
     return base != NULL
                ? ei_list_objects(c, functions ? EI_CATALOG_FUNCTIONS : EI_CATALOG_TABLES, base, out)
@@ -179,11 +196,10 @@ const struct ei_rel *ei_show_names(struct ei_compiler *c, const struct ei_spark_
     int rc = 0;
     if (command->kind == EI_COMMAND_SHOW_CURRENT) {
         r.columns = "catalog namespace";
-        EI_ROW(&r, EI_SPARK_CATALOG, ei_current_database(c));
+        EI_ROW(&r, ei_current_catalog(c), ei_current_database(c));
     } else if (command->kind == EI_COMMAND_SHOW_CATALOGS) {
         r.columns = "catalog";
-        add(c, &list, EI_OBJECT_DATABASE, "", EI_SPARK_CATALOG, "");
-        choose(c, command->pattern, &list);
+        rc = ei_list_catalogs(c, command->pattern, &list);
     } else if (command->kind == EI_COMMAND_SHOW_DATABASES) {
         rc = list_databases_in(c, command->name, command->pattern, &list);
     } else if (command->kind == EI_COMMAND_SHOW_FUNCTIONS) {
@@ -211,8 +227,9 @@ const char *ei_property_value(const struct ei_compiler *c, const struct ei_optio
     static const char REDACTED[] = "*********(redacted)";
     static const char *const PATTERNS[] = {"spark.redaction.regex",
                                            "spark.sql.redaction.options.regex"};
-    static const char *const SECRETS[] = {"secret",     "password",  "token",
-                                          "access.key", "accesskey", "url"};
+    static const char *const SECRETS[] = {"secret",     "password",   "token",
+                                          "access.key", "accesskey",  "url",
+                                          "credential", "access-key", "authorization"};
     for (size_t i = 0; i < sizeof SECRETS / sizeof SECRETS[0]; i++)
         if (strcasestr(property->key, SECRETS[i]) != NULL)
             return REDACTED;
@@ -247,7 +264,7 @@ static const struct ei_rel *show_properties(struct ei_compiler *c, const struct 
             EI_ROW(&r, all.items[i].key, ei_property_value(c, &all.items[i]));
     if (key != NULL && r.rows.count == 0 && o->view == NULL)
         EI_ROW(&r, key,
-               ei_format(c, "Table " EI_SPARK_CATALOG ".%s.%s does not have property: %s",
+               ei_format(c, "Table %s.%s.%s does not have property: %s", ei_object_catalog(o),
                          o->database, o->name, key));
     return ei_report_rel(&r);
 }
@@ -290,8 +307,8 @@ const struct ei_rel *ei_show_of_table(struct ei_compiler *c,
                    command->name.items[command->name.count - 2]) != 0)
         return ei_analysis_error(c, "SHOW_COLUMNS_WITH_CONFLICT_NAMESPACE",
                                  "SHOW COLUMNS names two different databases.");
-    if (command->other.count > 0 && command->name.count == 1)
-        EI_APPEND(c, &name, command->other.items[command->other.count - 1]);
+    for (size_t i = 0; command->name.count == 1 && i < command->other.count; i++)
+        EI_APPEND(c, &name, command->other.items[i]);
     for (size_t i = 0; i < command->name.count; i++)
         EI_APPEND(c, &name, command->name.items[i]);
     struct ei_object *o = ei_need_table(c, name);

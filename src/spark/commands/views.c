@@ -128,7 +128,7 @@ static int create_permanent(struct ei_compiler *c, const struct ei_spark_command
     if (rows == NULL || name_columns(c, command, rows, &o->columns) != 0)
         return -1;
     o->text = command->text;
-    o->text_database = ei_current_database(c);
+    o->text_database = ei_current_place(c);
     o->settings = ei_capture_settings(c);
     o->text_columns = (struct ei_strings){0};
     if (!command->must_exist) {

@@ -1,5 +1,6 @@
 /* Functions that tell of the session or of a type, and casts that are written as calls. */
 #include "spark/functions/function.h"
+#include "spark/commands/current.h"
 
 static int become_string(struct ei_binding *b, const char *text) {
     return ei_rewrite(b, ei_literal_string(b->c, text));
@@ -20,8 +21,12 @@ static int resolve_typeof(struct ei_binding *b) {
 }
 
 static int resolve_database(struct ei_binding *b) {
-    const char *database = b->c->ask->database != NULL ? b->c->ask->database : "default";
+    const char *database = ei_current_database(b->c);
     return become_string(b, ei_format(b->c, "%s%s", b->f->sql, database));
+}
+
+static int resolve_catalog(struct ei_binding *b) {
+    return become_string(b, ei_current_catalog(b->c));
 }
 
 static int resolve_user(struct ei_binding *b) {
@@ -66,7 +71,7 @@ static int refuse(struct ei_binding *b) {
 
 const struct ei_function EI_FN_SESSION[] = {
     {"typeof", "any", "string", "$2", FN_NEVER_NULL, .resolve = resolve_typeof},
-    {"current_catalog", "", NULL, "spark_catalog", .resolve = resolve_text},
+    {"current_catalog", "", NULL, "", .resolve = resolve_catalog},
     {"current_schema current_database", "", NULL, "", 0, "current_schema()", resolve_database},
     {"current_path", "", NULL, "system.builtin,system.session,spark_catalog.",
      .resolve = resolve_database},

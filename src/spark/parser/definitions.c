@@ -321,7 +321,7 @@ void ei_parse_drop(struct ei_parser *p, struct ei_spark_command *out) {
     out->if_exists = ei_accept(p, "IF EXISTS");
     out->name = ei_parse_dotted_name(p);
     if (out->kind == EI_COMMAND_DROP_TABLE)
-        (void)ei_accept(p, "PURGE");
+        out->cascade = ei_accept(p, "PURGE");
     if (out->kind == EI_COMMAND_DROP_DATABASE)
         out->cascade = !ei_accept(p, "RESTRICT") && ei_accept(p, "CASCADE");
 }

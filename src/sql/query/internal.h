@@ -10,6 +10,7 @@
 #include "storage/files/shelf.h"
 #include "sql/plan/plan.h"
 #include "sql/query/catalog/catalog.h"
+#include "sql/query/catalog/tables.h"
 #include "sql/query/host.h"
 #include "sql/query/own.h"
 #include "sql/query/session.h"
@@ -89,7 +90,7 @@ char *ei_table_part_name(const struct ei_table_snapshot *s, struct ei_table_span
 int ei_managed_load_part(const struct ei_prepare_input *in, duckdb_connection *files,
                          const char *name, struct ei_table_facts **out, struct ei_error *e);
 /* The write of a new table, whose columns the caller adds; and that of an INSERT or a rewrite. */
-struct ei_write *ei_managed_create(const struct ei_prepare_input *in, const char *name,
+struct ei_write *ei_managed_create(const struct ei_table_definition *d, const char *directory,
                                    const struct ei_table_format *format);
 struct ei_write *ei_managed_append(const struct ei_prepare_input *in,
                                    const struct ei_table_snapshot *s);
@@ -134,7 +135,8 @@ struct ei_prepare_input {
     struct ei_settings settings;
     struct ei_values values; /* of parameters */
     struct ei_catalog *catalog;
-    const struct ei_query_host *host; /* read only */
+    struct ei_table_catalog *catalogs; /* what ei_masters_catalog() returns, if it is set */
+    const struct ei_query_host *host;  /* read only */
     struct ei_asker who;
     struct ei_surveys *surveys; /* NULL: no job can run before the statement's own */
     struct ei_rewrite *rewrite; /* lasts from one job of the statement to the next */
@@ -159,23 +161,20 @@ enum ei_after {
     EI_AFTER_SURVEY,  /* it tells of the statement's files, which begins anew */
 };
 struct ei_prepared {
-    Eider__V1__JobSpec *spec;       /* a job to run, or NULL */
-    enum ei_after after;            /* the job */
-    struct ei_write *write;         /* EI_AFTER_WRITE */
-    struct ei_plan_schema analyzed; /* EI_AFTER_STATS: the columns */
-    Eider__V1__CatalogEntry *entry; /* a table to create or change, or NULL */
-    bool or_replace, if_not_exists;
-    bool alters;                     /* the change needs the privilege CHANGE */
-    char *old_name;                  /* of the entry, which is only renamed; or NULL */
+    Eider__V1__JobSpec *spec;               /* a job to run, or NULL */
+    enum ei_after after;                    /* the job */
+    struct ei_write *write;                 /* EI_AFTER_WRITE */
+    struct ei_plan_schema analyzed;         /* EI_AFTER_STATS: the columns */
+    struct ei_catalog_change change;        /* see catalog/tables.h */
+    struct ei_table_definition *definition; /* of the change, or NULL */
+    const char *catalog;                    /* the encrypted settings of an attached one, or NULL */
+    const char *old_directory;       /* of a table that goes with the change: to be removed */
+    struct ei_arena memory;          /* of these four */
     bool repeats;                    /* the statement begins anew after the change */
-    uint64_t expected_revision;      /* of the entry; 0 = whatever it is */
-    char *drop;                      /* a table to drop, or NULL */
     Eider__V1__ChangeStream *stream; /* or NULL */
     char *rights;                    /* GRANT ..., REVOKE ..., "" to show them; or NULL */
-    bool if_exists;
-    char *old_directory;       /* of a table that goes with the change: to be removed */
-    uint64_t table_bytes;      /* ANALYZE */
-    char *settings;            /* SQL: SET ...; SET ... of the session */
+    uint64_t table_bytes;            /* ANALYZE */
+    char *settings;                  /* SQL: SET ...; SET ... of the session */
     struct ei_setting setting; /* SET: what holds from now on; owned; name NULL: nothing new */
     bool has_rows;
     struct ei_local_rows rows;
@@ -184,12 +183,11 @@ struct ei_prepared {
 };
 int ei_prepare(const struct ei_prepare_input *in, struct ei_prepared *out, struct ei_error *e);
 void ei_prepared_release(struct ei_prepared *p);
-/* The change takes the place of `there`, which may be NULL. The files of a managed table go. */
-void ei_prepared_replaces(const Eider__V1__CatalogEntry *there, struct ei_prepared *out);
 void ei_local_cell(struct ei_local_rows *r, const char *text);
 void ei_local_rows_release(struct ei_local_rows *r);
 /* The rows of SHOW TABLES, of one database or, with NULL, of all. */
-void ei_catalog_rows(struct ei_catalog *catalog, const char *database, struct ei_local_rows *out);
+void ei_catalog_rows(const struct ei_prepare_input *in, const char *database,
+                     struct ei_local_rows *out);
 
 /* ---- prepare.c, define.c ---- */
 struct ei_binder;
@@ -203,19 +201,18 @@ int ei_prepare_query(const struct ei_prepare_input *in, struct ei_binder *b, con
 int ei_define(const struct ei_prepare_input *in, struct ei_binder *b, const struct ei_statement *s,
               struct ei_prepared *out, struct ei_error *e);
 
+/* ---- insert.c ---- */
+/* CREATE TABLE of a table with snapshots, which may replace `there`; and INSERT. */
+int ei_create_statement(const struct ei_prepare_input *in, struct ei_binder *b,
+                        const struct ei_statement *s, const struct ei_table_definition *there,
+                        struct ei_prepared *out, struct ei_error *e);
+int ei_insert_statement(const struct ei_prepare_input *in, struct ei_binder *b,
+                        const struct ei_statement *s, const struct ei_table_definition *there,
+                        struct ei_prepared *out, struct ei_error *e);
 /* Appends the rows of s->query to a managed table; the caller has checked the privileges. */
 int ei_define_insert(const struct ei_prepare_input *in, struct ei_binder *b,
-                     const struct ei_statement *s, const Eider__V1__CatalogEntry *there,
+                     const struct ei_statement *s, const struct ei_table_definition *there,
                      struct ei_prepared *out, struct ei_error *e);
-Eider__V1__CatalogEntry *ei_catalog_entry(const Eider__V1__CatalogEntry *there, const char *name,
-                                          Eider__V1__TableKind kind, const char *sql,
-                                          const char *comment);
-/* An earlier release's definition, which stays in `stats` until the table is altered. The caller
- * frees it; NULL: there is none. */
-char *ei_catalog_properties(const char *statistics);
-void ei_catalog_set_properties(Eider__V1__CatalogEntry *entry, const char *properties);
-/* Gives it the comment, the properties and the place in the cache that `there` has. */
-void ei_catalog_inherit(Eider__V1__CatalogEntry *entry, const struct ei_table_definition *there);
 
 /* ---- rewrite.c, alter.c, databases.c: statements of these kinds ---- */
 int ei_rewrite_statement(const struct ei_prepare_input *in, struct ei_binder *b,
@@ -228,16 +225,18 @@ int ei_alter(const struct ei_prepare_input *in, struct ei_binder *b, const struc
 int ei_database_statement(const struct ei_prepare_input *in, struct ei_binder *b,
                           const struct ei_statement *s, struct ei_prepared *out,
                           struct ei_error *e);
-#define EI_SETTING_DATABASE "database"                             /* of USE */
-const char *ei_database_in_use(const struct ei_prepare_input *in); /* NULL: the default one */
+#define EI_SETTING_DATABASE "database" /* of USE */
 /* The key of a name in the catalog, or NULL. A name without a database is in the session's: always
  * if it `is_new`, else if that table exists. A new name needs its database to exist. */
 const char *ei_table_resolve(const struct ei_prepare_input *in, struct ei_table_name table,
                              bool is_new, struct ei_error *e);
 /* The table of this key, for `statement`; NULL and *e if there is none. */
-const Eider__V1__CatalogEntry *ei_table_to_change(const struct ei_prepare_input *in,
-                                                  const char *name, const char *statement,
-                                                  bool managed, struct ei_error *e);
+const struct ei_table_definition *ei_table_to_change(const struct ei_prepare_input *in,
+                                                     const char *name, const char *statement,
+                                                     bool managed, struct ei_error *e);
+/* A new name without a database stays in the table's own. */
+int ei_table_rename(const struct ei_prepare_input *in, const struct ei_table_definition *d,
+                    struct ei_table_name to, struct ei_prepared *out, struct ei_error *e);
 /* shop.orders in a tree becomes "shop.orders" AS orders. True: something was changed. */
 bool ei_names_qualify(const struct ei_prepare_input *in, struct json_object *tree);
 
@@ -320,8 +319,8 @@ int ei_settings_statement(struct ei_binder *b, const struct ei_statement *s, str
 void ei_setting_release(struct ei_setting *s); /* of a copy */
 
 /* ---- rights.c ---- */
-/* Each 0, or -1 and *e with what would allow it. The entry may be NULL. */
-int ei_may_use(const struct ei_prepare_input *in, const Eider__V1__CatalogEntry *entry,
+/* Each 0, or -1 and *e with what would allow it. The definition may be NULL. */
+int ei_may_use(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                enum ei_action action, struct ei_error *e);
 int ei_may_select(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                   struct ei_error *e);
@@ -350,8 +349,8 @@ void ei_guard_release(struct ei_guard *g);
 
 /* ---- named.c ---- */
 /* A node of FROM that names tables without being one becomes a subquery. */
-int ei_named_expand(struct ei_binder *b, struct ei_catalog *catalog, struct json_object *node,
-                    bool *changed, struct ei_error *e);
+int ei_named_expand(struct ei_binder *b, struct json_object *node, bool *changed,
+                    struct ei_error *e);
 
 /* The text that an expression stands for, so that it is not DuckDB that reads what the text names.
  * The caller frees; NULL: it is no constant. */
@@ -377,11 +376,6 @@ int ei_views_expand(struct ei_binder *b, struct json_object *tree, bool *changed
 /* Puts the parameters' values in their place. */
 int ei_parameters_apply(struct ei_binder *b, struct json_object *tree,
                         const struct ei_values *values, bool *changed, struct ei_error *e);
-/* Is the table kept in executors' memory? What is known of it says so (stats). */
-bool ei_catalog_cached(const Eider__V1__CatalogEntry *entry);
-/* What is known of a table whose rows have changed: what its files take, and whether it is kept in
- * memory. */
-void ei_catalog_know(Eider__V1__CatalogEntry *entry, uint64_t kept_bytes, bool cached);
 
 /* One file of a result. */
 struct ei_rows_file {

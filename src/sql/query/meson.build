@@ -5,7 +5,7 @@ foreach name : ['binder', 'define', 'describe', 'filename', 'functions', 'hints'
                 'pushdown', 'stand_in', 'syntax', 'views']
   query_sources += files('prepare' / name + '.c')
 endforeach
-foreach name : ['alter', 'columns', 'databases', 'dml', 'managed', 'names', 'rewrite']
+foreach name : ['alter', 'columns', 'databases', 'dml', 'insert', 'managed', 'names', 'rewrite']
   query_sources += files('prepare' / name + '.c')
 endforeach
 foreach name : ['answer', 'batches', 'fetch', 'figures', 'order', 'query', 'retry', 'session', 'streams', 'survey']
@@ -14,8 +14,9 @@ endforeach
 foreach name : ['change', 'commit', 'copy', 'graves', 'left', 'output', 'submitted', 'uploads']
   query_sources += files('write' / name + '.c')
 endforeach
-query_sources += files('catalog/catalog.c', 'catalog/master_calls.c', 'catalog/kinds.c', 'catalog/database/database.c',
-  'catalog/masters/masters.c')
+foreach name : ['catalog', 'change', 'kinds', 'master_calls', 'tables', 'database/database', 'masters/masters', 'paths/paths']
+  query_sources += files('catalog' / name + '.c')
+endforeach
 foreach name : ['connections', 'statements', 'write']
   query_sources += files('remote' / name + '.c')
 endforeach

@@ -14,9 +14,30 @@ bool ei_database_is_default(const char *database) {
 }
 
 const char *ei_table_name_key(struct ei_arena *a, struct ei_table_name name) {
+    if (name.catalog != NULL)
+        return name.database != NULL
+                   ? ei_arena_printf(a, "%s:%s.%s", name.catalog, name.database, name.name)
+                   : ei_arena_printf(a, "%s:%s", name.catalog, name.name);
     return name.database == NULL || ei_database_is_default(name.database)
                ? name.name
                : ei_arena_printf(a, "%s.%s", name.database, name.name);
+}
+
+const char *ei_path_table_key(struct ei_arena *a, const char *format, const char *path) {
+    size_t len = strlen(path);
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    return ei_arena_printf(a, "%s:%.*s", ei_arena_lower(a, format), (int)len, path);
+}
+
+bool ei_table_name_is_path(struct ei_table_name name) {
+    return ei_format_is_open(name.catalog) && name.database == NULL && name.name != NULL &&
+           strchr(name.name, '/') != NULL;
+}
+
+bool ei_format_is_open(const char *format) {
+    return format != NULL &&
+           (strcasecmp(format, "delta") == 0 || strcasecmp(format, "iceberg") == 0);
 }
 
 const char *ei_table_name_sql(struct ei_arena *a, struct ei_table_name name) {
@@ -34,6 +55,23 @@ const char *ei_table_name_sql(struct ei_arena *a, struct ei_table_name name) {
 struct ei_table_name ei_table_name_copy(struct ei_arena *a, struct ei_table_name name) {
     return (struct ei_table_name){ei_arena_strdup(a, name.catalog),
                                   ei_arena_strdup(a, name.database), ei_arena_strdup(a, name.name)};
+}
+
+/* ---- storage ---- */
+
+bool ei_definition_has_snapshots(const struct ei_table_definition *d) {
+    return ei_table_is_own(d) || (d->kind <= EI_DEFINITION_MANAGED && ei_format_is_open(d->format));
+}
+
+bool ei_table_is_own(const struct ei_table_definition *d) {
+    return d->kind == EI_DEFINITION_MANAGED && d->name.catalog == NULL;
+}
+
+const char *ei_table_directory(struct ei_arena *a, const struct ei_table_definition *d) {
+    if (!ei_table_is_own(d) || ei_format_is_open(d->format))
+        return d->location;
+    const char *slash = d->source != NULL ? strrchr(d->source, '/') : NULL;
+    return slash != NULL ? ei_arena_strndup(a, d->source, (size_t)(slash - d->source)) : NULL;
 }
 
 /* ---- columns ---- */
@@ -123,6 +161,10 @@ static const struct field DEFINITION[] = {
     {13, TEXT, offsetof(struct ei_table_definition, spark.schema_mode)},
     {14, TEXTS, offsetof(struct ei_table_definition, spark.text_columns)},
     {15, FLAG, offsetof(struct ei_table_definition, spark.hive)},
+    {30, TEXTS, offsetof(struct ei_table_definition, spark.transforms)},
+    {31, FLAG, offsetof(struct ei_table_definition, metastore.partitions)},
+    {32, TEXT, offsetof(struct ei_table_definition, metastore.unreadable)},
+    {33, TEXT, offsetof(struct ei_table_definition, metastore.unwritable)},
     {0},
 };
 

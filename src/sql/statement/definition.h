@@ -10,14 +10,19 @@
 #include <stdint.h>
 
 /* A part that was not written is NULL. The first of two parts is in `database`, even if it turns
- * out to name a connection. */
+ * out to name a connection. The levels of a nested namespace are joined by dots. */
 struct ei_table_name {
     const char *catalog, *database, *name;
 };
 bool ei_database_is_default(const char *database);
-/* Its name in the masters' catalog: "shop.orders", or "orders" in the default database. Such a key
- * is also valid as a name of one part. */
+/* Its name as one text, which is also valid as a name of one part: "shop.orders", "orders" in the
+ * default database, or "lake:shop.orders" in another catalog. */
 const char *ei_table_name_key(struct ei_arena *a, struct ei_table_name name);
+/* A table that only its absolute path or URI names: "delta:/data/orders". */
+const char *ei_path_table_key(struct ei_arena *a, const char *format, const char *path);
+bool ei_table_name_is_path(struct ei_table_name name); /* its `catalog` is then the format */
+/* Other engines share the tables of an open format: Delta and Iceberg. False for NULL. */
+bool ei_format_is_open(const char *format);
 const char *ei_table_name_sql(struct ei_arena *a, struct ei_table_name name); /* "shop"."orders" */
 struct ei_table_name ei_table_name_copy(struct ei_arena *a, struct ei_table_name name);
 
@@ -51,8 +56,10 @@ struct ei_table_definition {
     /* The catalog sets these, and a statement's are ignored. */
     enum ei_definition_kind kind;
     struct ei_table_name name;
-    const char *source; /* external: what follows FROM; managed: its manifest; view: its query */
-    const char *key;    /* its name as one text, for messages, privileges and caches */
+    /* Of a view, its query. Of a table with snapshots, its current metadata file, or its `location`
+     * if the format finds that file itself. Of another table, what follows FROM. */
+    const char *source;
+    const char *key; /* its name as one text, for messages, privileges and caches */
     const char *owner;
     uint64_t revision;
     int64_t created_ms;     /* tells the table from an earlier one of its name */
@@ -79,12 +86,24 @@ struct ei_table_definition {
         const char *text, *database, *settings, *schema_mode;
         struct ei_strings text_columns;
         bool hive; /* declared as a table of Hive, whose overwrites are always dynamic */
+        struct ei_strings
+            transforms; /* its partitioning, if that is not by plain columns: "days(ts)" */
     } spark;
+    struct {                                 /* of a table of plain files in a metastore */
+        bool partitions;                     /* only those count that the metastore lists */
+        const char *unreadable, *unwritable; /* the feature that Eider lacks for it, or NULL */
+    } metastore;
 };
 
 struct ei_table_definition *ei_definition_copy(struct ei_arena *a,
                                                const struct ei_table_definition *d);
 struct ei_table_column ei_table_column_copy(struct ei_arena *a, struct ei_table_column column);
+/* Is it read and written through a table format? */
+bool ei_definition_has_snapshots(const struct ei_table_definition *d);
+/* Do its files belong to the cluster, and not to a user? */
+bool ei_table_is_own(const struct ei_table_definition *d);
+const char *ei_table_directory(struct ei_arena *a,
+                               const struct ei_table_definition *d); /* or NULL */
 /* In any case; NULL if there is none. */
 struct ei_table_column *ei_definition_column(const struct ei_table_definition *d, const char *name);
 /* Does it have columns, each with its type? A managed table of an earlier release does not: fit its

@@ -188,3 +188,29 @@ void ei_definition_to_entry(const struct ei_table_definition *d, Eider__V1__Cata
     }
     json_object_put(stats);
 }
+
+void ei_definition_set_statistics(struct ei_arena *a, struct ei_table_definition *d,
+                                  uint64_t kept_bytes, const char *figures) {
+    struct json_object *old = json_tokener_parse(d->statistics != NULL ? d->statistics : "");
+    struct json_object *more = json_tokener_parse(figures != NULL ? figures : "");
+    struct json_object *out = json_object_new_object(),
+                       *earlier = json_object_object_get(old, EARLIER);
+    if (kept_bytes > 0) /* the masters expect it first */
+        json_object_object_add(out, "kept_bytes", json_object_new_uint64(kept_bytes));
+    if (json_object_is_type(more, json_type_object)) {
+        json_object_object_foreach(more, key, value) {
+            json_object_object_add(out, key, json_object_get(value));
+        }
+    }
+    if (d->cached || json_object_object_get(out, "cached") != NULL)
+        json_object_object_add(out, "cached", json_object_new_boolean(d->cached));
+    if (earlier != NULL)
+        json_object_object_add(out, EARLIER, json_object_get(earlier));
+    d->statistics =
+        json_object_object_length(out) > 0
+            ? ei_arena_strdup(a, json_object_to_json_string_ext(out, JSON_C_TO_STRING_PLAIN))
+            : "";
+    json_object_put(old);
+    json_object_put(more);
+    json_object_put(out);
+}

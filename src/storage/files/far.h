@@ -15,6 +15,8 @@ struct ei_far {              /* the first five are given, the rest begins as zer
     struct ei_s3_keys *keys;
     const char *list_after; /* listing a directory may leave out the names before this one */
     void *curl;             /* its handle, with the open connections */
+    void *guarded_curl;     /* the same for addresses that users choose */
+    uint64_t guard;         /* a hash of the rules that those connections have passed */
     uint64_t requests;      /* made to other stores */
     uint64_t last_server;   /* a hash of the last one that answered */
     int64_t gave_up_us;     /* when retries were last given up; 0: a request has succeeded since */

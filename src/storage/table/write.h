@@ -35,6 +35,9 @@ struct ei_table_pointer {
      * that it was planned with. EI_STALE: there is another. EI_OUTCOME_UNKNOWN: no answer came. */
     int (*swap)(void *data, const char *metadata, uint64_t table_bytes, struct ei_error *e);
     void *data;
+    /* Instead of `swap`, if the catalog writes Iceberg's metadata itself: `request` is the JSON of
+     * a REST commit. The caller frees *metadata. */
+    int (*update)(void *data, const char *request, char **metadata, struct ei_error *e);
 };
 
 /* Where a format without a log of its own records which output of a batch counts. */

@@ -3,6 +3,7 @@
 #include "foundation/base/mem.h"
 #include "foundation/os/os.h"
 #include "sql/query/catalog/master_calls.h"
+#include "storage/connector/pairs.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -44,6 +45,7 @@ void ei_catalog_destroy(struct ei_catalog *c) {
     ei_map_release(&c->replies);
     eider__v1__catalog_list_reply__free_unpacked(c->opening, NULL);
     eider__v1__asker__free_unpacked(c->asker, NULL);
+    ei_pairs_wipe(&c->storage_keys);
     free(c);
 }
 
@@ -77,6 +79,10 @@ static bool is_usable(struct ei_catalog *c) {
     if (c->opening == NULL && (opening = fetch(c, &request)) != NULL)
         take_opening(c, opening);
     return c->opening != NULL;
+}
+
+int ei_catalog_open(struct ei_catalog *c, struct ei_error *e) {
+    return is_usable(c) ? 0 : ei_catalog_failure(c, e);
 }
 
 const Eider__V1__CatalogEntry *ei_catalog_reply_find(const Eider__V1__CatalogListReply *reply,
@@ -146,9 +152,9 @@ void ei_catalog_list(struct ei_catalog *c, const char *prefix, bool definitions,
 }
 
 bool ei_catalog_list_page(struct ei_catalog *c, const char *prefix, const char *after,
-                          ei_catalog_visit visit, void *data) {
+                          bool definitions, ei_catalog_visit visit, void *data) {
     Eider__V1__CatalogList request = EIDER__V1__CATALOG_LIST__INIT;
-    request.brief = true;
+    request.brief = !definitions;
     request.after = (char *)(uintptr_t)after;
     char *last = list(c, prefix, &request, visit, data);
     bool more = last != NULL;

@@ -6,6 +6,7 @@
 #ifndef EIDER_QUERY_CATALOG_CATALOG_H
 #define EIDER_QUERY_CATALOG_CATALOG_H
 
+#include "foundation/base/buf.h"
 #include "foundation/base/error.h"
 #include "foundation/base/map.h"
 #include "foundation/wire/messages.h"
@@ -18,7 +19,8 @@ struct ei_catalog {
     uint32_t slots; /* of all live workers */
     uint64_t slot_memory_bytes;
     const char *connector_hosts;
-    ProtobufCBinaryData rules; /* on directories, for the asker; see CatalogListReply */
+    ProtobufCBinaryData rules;  /* on directories, for the asker; see CatalogListReply */
+    struct ei_buf storage_keys; /* that other catalogs have given the statement, as pairs */
     /* The rest is private. */
     Eider__V1__CatalogListReply *opening;
     Eider__V1__Asker *asker;
@@ -38,6 +40,7 @@ struct ei_catalog *ei_catalog_create_lazy(const Eider__V1__Asker *asker,
                                           struct ei_master_calls *calls,
                                           const _Atomic bool *cancelled);
 void ei_catalog_destroy(struct ei_catalog *c);
+int ei_catalog_open(struct ei_catalog *c, struct ei_error *e); /* now, if it is lazy */
 
 /* The catalog may be NULL in all of the following; it is then empty. Names match in any case. */
 
@@ -52,9 +55,9 @@ typedef bool (*ei_catalog_visit)(void *data, const Eider__V1__CatalogEntry *entr
  * `definitions`, their `sql` and `stats` may be empty. */
 void ei_catalog_list(struct ei_catalog *c, const char *prefix, bool definitions,
                      ei_catalog_visit visit, void *data);
-/* Visits one page of those behind `after`, without definitions. Returns whether another follows. */
+/* Visits one page of those behind `after`. Returns whether another follows. */
 bool ei_catalog_list_page(struct ei_catalog *c, const char *prefix, const char *after,
-                          ei_catalog_visit visit, void *data);
+                          bool definitions, ei_catalog_visit visit, void *data);
 bool ei_catalog_has_prefix(struct ei_catalog *c, const char *prefix);
 
 /* Returns -1 and fills *e if a lookup has failed. */

@@ -11,7 +11,7 @@ struct change {
     const struct ei_prepare_input *in;
     struct ei_binder *b;
     const struct ei_statement *s;
-    const Eider__V1__CatalogEntry *table;
+    const struct ei_table_definition *table;
     struct ei_table_definition *definition; /* as it will be */
     struct ei_prepared *out;
     struct ei_error *e;
@@ -19,19 +19,19 @@ struct change {
 
 /* ---- the entry alone ---- */
 
-static Eider__V1__CatalogEntry *change_entry(const struct change *c, const char *name,
-                                             const char *comment) {
-    const Eider__V1__CatalogEntry *t = c->table;
-    c->out->entry = ei_catalog_entry(NULL, name, t->kind, t->sql, comment);
-    c->out->entry->created_ms = t->created_ms;
-    c->out->entry->stats = ei_strdup(t->stats);
-    c->out->or_replace = c->out->alters = true;
-    c->out->expected_revision = t->revision;
-    return c->out->entry;
+static int store(const struct change *c) {
+    c->out->change.alters = true;
+    return ei_definition_check(c->b, c->table->key, c->definition, c->e) == 0
+               ? ei_change_alter(c->in, c->definition, c->out, c->e)
+               : -1;
 }
 
-static int store(const struct change *c) {
-    return ei_definition_store(c->b, c->definition, change_entry(c, c->table->name, NULL), c->e);
+static int set_comment(const struct change *c) {
+    struct ei_table_definition d = *c->table;
+    d.comment = c->s->definition.comment;
+    d.spark.layout_is_comment = false;
+    c->out->change.alters = c->out->change.keeps_columns = true;
+    return ei_change_alter(c->in, &d, c->out, c->e);
 }
 
 static int redefine(struct change *c) {
@@ -39,6 +39,8 @@ static int redefine(struct change *c) {
     struct ei_arena *a = c->in->arena;
     struct ei_options columns = {0};
     c->definition = ei_definition_copy(a, &c->s->definition);
+    memcpy(c->definition, old,
+           offsetof(struct ei_table_definition, fingerprint)); /* the catalog's part */
     c->definition->last_column_id = old->last_column_id;
     for (size_t i = 0; i < old->columns.count; i++)
         EI_LIST_ADD(a, &columns,
@@ -48,23 +50,6 @@ static int redefine(struct change *c) {
     return store(c);
 }
 
-/* A name without a database stays in the table's own. */
-static int rename_table(const struct change *c) {
-    struct ei_table_name to = c->s->alter.to;
-    if (to.database == NULL)
-        to.database = strchr(to.name, '.') == NULL
-                          ? ei_definition_from_entry(c->in->arena, c->table)->name.database
-                          : "default";
-    const char *name = ei_table_resolve(c->in, to, true, c->e);
-    if (name == NULL)
-        return -1;
-    if (ei_catalog_find(c->in->catalog, name) != NULL)
-        return ei_fail_as(c->e, EI_EXISTS, EI_CONDITION_THERE, "table \"%s\" exists already", name);
-    (void)change_entry(c, name, c->table->comment);
-    c->out->old_name = ei_strdup(c->table->name);
-    return 0;
-}
-
 /* ---- columns ---- */
 
 /* `star` is the select list, and `rest` what follows the table. */
@@ -72,11 +57,11 @@ static int write_anew(const struct change *c, const char *star, const char *rest
     struct ei_arena *a = c->in->arena;
     const struct ei_statement s = {.kind = EI_STATEMENT_CREATE_TABLE,
                                    .or_replace = true,
-                                   .name = c->table->name,
+                                   .name = c->table->key,
                                    .definition = *c->definition,
                                    .query =
                                        ei_arena_printf(a, "SELECT %s FROM main.%s%s", star,
-                                                       ei_quoted_name(a, c->table->name), rest)};
+                                                       ei_quoted_name(a, c->table->key), rest)};
     return ei_define(c->in, c->b, &s, c->out, c->e);
 }
 
@@ -105,7 +90,7 @@ static const char **partition_key(const struct change *c, const struct ei_table_
 
 static int exists_already(const struct change *c, const char *column) {
     return ei_fail_as(c->e, EI_EXISTS, EI_CONDITION_COLUMN_TWICE,
-                      "table %s has a column \"%s\" already", c->table->name, column);
+                      "table %s has a column \"%s\" already", c->table->key, column);
 }
 
 static int change_column(const struct change *c, struct ei_table_column *column) {
@@ -116,7 +101,7 @@ static int change_column(const struct change *c, struct ei_table_column *column)
     case EI_ALTER_DROP_COLUMN:
         if (key != NULL)
             return ei_fail(c->e, EI_UNSUPPORTED, "the partition column %s of %s cannot be dropped",
-                           name, c->table->name);
+                           name, c->table->key);
         return write_anew(c, ei_arena_printf(a, "* EXCLUDE (%s)", name), "");
     case EI_ALTER_RENAME_COLUMN:
         if (ei_definition_column(c->definition, alter->to.name) != NULL)
@@ -151,14 +136,14 @@ static int change_columns(const struct change *c) {
     if (c->definition->kind != EI_DEFINITION_MANAGED)
         return ei_fail(c->e, EI_UNSUPPORTED,
                        "the columns of %s cannot be changed, because it is no managed table",
-                       c->table->name);
+                       c->table->key);
     if (adds == (column == NULL))
         return column == NULL ? add_column(c) : change_column(c, column);
     c->out->has_rows = alter->optional;
     if (alter->optional)
         return 0;
     return adds ? exists_already(c, alter->column.name)
-                : ei_fail(c->e, EI_NOT_FOUND, "table %s has no column \"%s\"", c->table->name,
+                : ei_fail(c->e, EI_NOT_FOUND, "table %s has no column \"%s\"", c->table->key,
                           alter->column.name);
 }
 
@@ -171,11 +156,9 @@ int ei_alter(const struct ei_prepare_input *in, struct ei_binder *b, const struc
     if (c.table == NULL || ei_may_use(in, c.table, EI_MAY_CHANGE, e) != 0)
         return out->has_rows ? 0 : -1;
     if (!truncates && s->alter.action == EI_ALTER_RENAME)
-        return rename_table(&c);
-    if (s->alter.action == EI_ALTER_COMMENT) {
-        (void)change_entry(&c, c.table->name, s->definition.comment);
-        return 0;
-    }
+        return ei_table_rename(in, c.table, s->alter.to, out, e);
+    if (s->alter.action == EI_ALTER_COMMENT)
+        return set_comment(&c);
     if ((c.definition = ei_definition_load(in, c.table, e)) == NULL)
         return -1;
     if (truncates)

@@ -386,7 +386,7 @@ static int load_external(struct ei_binder *b, const struct ei_table_definition *
     if (rc == 0) {
         struct json_object *statement = ei_tree_at(ei_tree_get(tree, "statements"), 0);
         struct json_object *from = ei_tree_get(ei_tree_get(statement, "node"), "from_table");
-        b->of_table = true;
+        b->of_table = d->name.catalog == NULL;
         rc = depth > 0 ? ei_fail(e, EI_INVALID, "it refers to another table")
                        : load_node(b, from, depth + 1, out, e);
         b->of_table = false;
@@ -399,8 +399,8 @@ static int load_catalog(struct ei_binder *b, const struct ei_table_definition *d
                         struct ei_table_facts **out, struct ei_error *e) {
     if (ei_may_select(b->in, d, e) != 0) /* before a job looks at its files */
         return -1;
-    int rc = d->kind == EI_DEFINITION_MANAGED ? ei_managed_load(b->in, &b->files, d, NULL, out, e)
-                                              : load_external(b, d, depth, out, e);
+    int rc = ei_definition_has_snapshots(d) ? ei_managed_load(b->in, &b->files, d, NULL, out, e)
+                                            : load_external(b, d, depth, out, e);
     if (rc != 0)
         return ei_wrap(e, "table %s", d->key);
     if (*out != NULL) {
@@ -438,6 +438,8 @@ static int load_node(struct ei_binder *b, struct json_object *node, int depth,
                                          .key = "local data"};
     if (list != NULL)
         return load_catalog(b, &upload, depth, out, e);
+    if (ei_table_check_missing(b->in, name, e) != 0)
+        return -1;
     return looks_like_file(name) ? load_call(b, "", NULL, name, out, e) : 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "foundation/base/condition.h"
 #include "sql/plan/tree.h"
+#include "sql/duck/errors.h"
 
 #include <stdlib.h>
 
@@ -88,22 +89,13 @@ void ei_definition_fit_schema(struct ei_arena *a, struct ei_table_definition *d,
     ei_definition_fit(a, d, columns);
 }
 
-struct ei_table_definition *ei_definition_load(const struct ei_prepare_input *in,
-                                               const Eider__V1__CatalogEntry *entry,
-                                               struct ei_error *e) {
-    struct ei_table_definition *d = ei_definition_from_entry(in->arena, entry);
-    struct ei_table_snapshot m;
-    if (d->kind != EI_DEFINITION_MANAGED || ei_definition_is_typed(d))
-        return d;
-    if (ei_managed_open(in, d, &m, e) != 0)
-        return NULL;
-    ei_definition_fit_schema(in->arena, d, &m.columns);
-    ei_table_snapshot_release(&m);
-    return d;
-}
-
 static bool find_outside(void *found, struct json_object *node) {
     *(bool *)found |= ei_tree_is_subquery(node) || ei_tree_is(node, "class", "PARAMETER");
+    return !*(bool *)found;
+}
+
+static bool find_call(void *found, struct json_object *node) {
+    *(bool *)found |= ei_tree_is(node, "class", "FUNCTION");
     return !*(bool *)found;
 }
 
@@ -115,20 +107,26 @@ static int check_default(struct ei_binder *b, const struct ei_table_column *colu
     const char *sql = ei_arena_printf(a, "SELECT 1 WHERE %s IS NULL", default_of(a, column));
     struct ei_plan_schema schema = {0};
     struct json_object *tree = NULL;
-    bool reads = false;
+    bool reads = false, calls = false;
     int rc = ei_binder_parse(b, sql, &tree, e);
     if (rc == 0) {
         ei_tree_walk(tree, find_outside, &reads);
         rc = reads ? ei_fail(e, EI_INVALID, "it cannot contain a subquery or a parameter")
                    : ei_binder_describe(b, sql, &schema, e);
     }
+    if (rc == 0)
+        ei_tree_walk(tree, find_call, &calls);
+    if (rc == 0 &&
+        !calls) /* a literal must fit the type; the gateway runs no function for a user */
+        rc = ei_duck_run(ei_binder_connection(b),
+                         ei_arena_printf(a, "SELECT %s", default_of(a, column)), e);
     ei_plan_schema_release(&schema);
     json_object_put(tree);
     return rc == 0 ? 0 : ei_wrap(e, "the DEFAULT of column %s", column->name);
 }
 
-int ei_definition_store(struct ei_binder *b, struct ei_table_definition *d,
-                        Eider__V1__CatalogEntry *entry, struct ei_error *e) {
+int ei_definition_check(struct ei_binder *b, const char *name, struct ei_table_definition *d,
+                        struct ei_error *e) {
     bool declares = d->spark.declared;
     for (size_t i = 0; i < d->columns.count; i++) {
         struct ei_table_column *column = &d->columns.items[i];
@@ -140,8 +138,7 @@ int ei_definition_store(struct ei_binder *b, struct ei_table_definition *d,
         return ei_fail(e, EI_UNSUPPORTED,
                        "the leading master runs an older version, which cannot store the "
                        "definition of %s: restart the masters with this version first",
-                       entry->name);
+                       name);
     ei_definition_number(d);
-    ei_definition_to_entry(d, entry);
     return 0;
 }

@@ -6,15 +6,11 @@
 #include "sql/query/internal.h"
 #include "sql/statement/entry.h"
 
-/* The columns of a managed table are all there, with their types. NULL: it failed. */
-struct ei_table_definition *ei_definition_load(const struct ei_prepare_input *in,
-                                               const Eider__V1__CatalogEntry *entry,
-                                               struct ei_error *e);
 void ei_definition_fit_schema(struct ei_arena *a, struct ei_table_definition *d,
                               const struct ei_plan_schema *schema);
-/* Checks the defaults, gives new columns their ids, and puts the definition into the entry. */
-int ei_definition_store(struct ei_binder *b, struct ei_table_definition *d,
-                        Eider__V1__CatalogEntry *entry, struct ei_error *e);
+/* Before it is stored: checks the defaults, and gives new columns their ids. */
+int ei_definition_check(struct ei_binder *b, const char *name, struct ei_table_definition *d,
+                        struct ei_error *e);
 
 /* An expression for each column: its default, or NULL. now() is the same in all of them. */
 int ei_column_defaults(struct ei_binder *b, struct ei_table_columns columns, struct ei_strings *out,

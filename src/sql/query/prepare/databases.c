@@ -14,200 +14,228 @@ struct request {
     const struct ei_prepare_input *in;
     struct ei_binder *b;
     const struct ei_statement *s;
-    const char *name;
     struct ei_prepared *out;
     struct ei_error *e;
+    struct ei_table_catalog *catalog;
+    struct ei_table_name name;
+    const struct ei_table_definition *there; /* what has that name, or NULL */
 };
 
-static const Eider__V1__CatalogEntry *find(const struct request *r, const char *ending) {
-    char *name = ei_asprintf("%s%s", r->name, ending);
-    const Eider__V1__CatalogEntry *entry = ei_catalog_find(r->in->catalog, name);
-    free(name);
-    return entry;
-}
-
-static int drop_entry(const struct request *r, const Eider__V1__CatalogEntry *entry) {
-    r->out->drop = ei_strdup(entry->name);
-    ei_prepared_replaces(entry, r->out);
-    return ei_may_use(r->in, entry, EI_MAY_CHANGE, r->e);
+static int drop(const struct request *r, enum ei_catalog_space space,
+                const struct ei_table_definition *d) {
+    if (ei_may_use(r->in, d, EI_MAY_CHANGE, r->e) != 0)
+        return -1;
+    return space == EI_CATALOG_TABLES
+               ? ei_change_replace(r->in, d->key, d, NULL, r->out, r->e)
+               : ei_change_plan(r->in, space, d->name, d, NULL, r->out, r->e);
 }
 
 /* ---- databases ---- */
 
+static bool is_default(const struct request *r) {
+    return r->name.catalog == NULL && ei_database_is_default(r->name.database);
+}
+
 /* What the statement does not set stays as it is. */
 static int put_database(struct request *r) {
-    const Eider__V1__CatalogEntry *there = find(r, ".");
-    struct ei_table_definition *d = ei_definition_copy(r->in->arena, &r->s->definition);
-    d->comment = d->comment != NULL || there == NULL ? d->comment : there->comment;
-    r->out->entry = ei_catalog_entry(there, ei_arena_printf(r->in->arena, "%s.", r->name),
-                                     EIDER__V1__TABLE_KIND__TABLE_DATABASE, r->name, d->comment);
-    if (there != NULL) {
-        r->out->or_replace = r->out->alters = true;
-        r->out->expected_revision = there->revision;
-        r->out->entry->created_ms = there->created_ms;
-        r->out->entry->stats = ei_strdup(there->stats);
-    }
-    return d->spark.declared ? ei_definition_store(r->b, d, r->out->entry, r->e) : 0;
+    const struct ei_table_definition *there =
+        r->there != NULL && r->there->revision != 0 ? r->there : NULL;
+    const struct ei_table_definition *given = &r->s->definition;
+    struct ei_table_definition d = there != NULL && !given->spark.declared ? *there : *given;
+    d.kind = EI_DEFINITION_DATABASE;
+    d.source = r->name.database;
+    d.comment = given->comment != NULL || there == NULL ? given->comment : there->comment;
+    d.statistics = there != NULL ? there->statistics : NULL;
+    r->out->change.alters = there != NULL;
+    r->out->change.keeps_columns = !given->spark.declared;
+    if (ei_may_use(r->in, there, EI_MAY_CHANGE, r->e) != 0 ||
+        (given->spark.declared && ei_definition_check(r->b, d.source, &d, r->e) != 0))
+        return -1;
+    return ei_change_plan(r->in, EI_CATALOG_DATABASES, there != NULL ? there->name : r->name, there,
+                          &d, r->out, r->e);
 }
 
 static int create_database(struct request *r) {
-    if (strpbrk(r->name, "./*:") != NULL)
+    const char *name = r->name.database;
+    if (strpbrk(name, r->name.catalog == NULL ? "./*:" : "/*:") != NULL)
         return ei_fail(r->e, EI_INVALID, "the name of a database cannot contain . / * or :");
-    if (find(r, ":") != NULL)
-        return ei_fail(r->e, EI_EXISTS, "\"%s\" is the name of a connection", r->name);
-    r->out->if_not_exists = r->s->if_not_exists;
-    if (!ei_database_exists(r->in, r->name))
+    if (r->name.catalog == NULL && ei_connection_find(r->in, name) != NULL)
+        return ei_fail(r->e, EI_EXISTS, "\"%s\" is the name of a connection", name);
+    r->out->change.if_not_exists = r->s->if_not_exists;
+    if (r->there == NULL)
         return put_database(r);
     r->out->has_rows = true;
-    return r->s->if_not_exists
-               ? 0
-               : ei_fail(r->e, EI_EXISTS, "database \"%s\" exists already", r->name);
+    return r->s->if_not_exists ? 0
+                               : ei_fail(r->e, EI_EXISTS, "database \"%s\" exists already", name);
 }
 
 static int alter_database(struct request *r) {
-    if (ei_database_is_default(r->name))
+    if (is_default(r))
         return ei_fail(r->e, EI_INVALID, "the default database cannot be changed");
-    return ei_database_exists(r->in, r->name) ? put_database(r)
-                                              : ei_database_missing(r->name, r->e);
+    return r->there != NULL ? put_database(r) : ei_database_missing(r->name.database, r->e);
 }
 
-struct members {
-    const struct request *r;
-    char *last;     /* the name of one, or NULL */
-    size_t entries; /* with the database's own */
-    int rc;
-};
-
-static bool check_member(void *data, const Eider__V1__CatalogEntry *entry) {
-    struct members *m = data;
-    m->entries++;
-    m->rc = ei_may_use(m->r->in, entry, EI_MAY_CHANGE, m->r->e);
-    if (strlen(entry->name) > strlen(m->r->name) + 1) {
-        free(m->last);
-        m->last = ei_strdup(entry->name);
+/* With CASCADE it drops one member and then begins again, once it knows that it may drop all. */
+static int drop_members(struct request *r) {
+    static const enum ei_catalog_space SPACES[] = {EI_CATALOG_TABLES, EI_CATALOG_FUNCTIONS};
+    const struct ei_table_definition *member = NULL;
+    enum ei_catalog_space space = EI_CATALOG_DATABASES;
+    size_t count = r->there->revision != 0; /* an implicit database goes with its last table */
+    for (size_t k = 0; k < EI_ARRAY_LEN(SPACES); k++) {
+        struct ei_catalog_page all;
+        if (ei_table_catalog_list(r->catalog,
+                                  (struct ei_catalog_listing){SPACES[k], r->name.database}, &all,
+                                  r->e) != 0)
+            return -1;
+        for (size_t i = 0; i < all.count; i++, count++) {
+            space = SPACES[k];
+            if (ei_may_use(r->in, member = all.items[i], EI_MAY_CHANGE, r->e) != 0)
+                return -1;
+        }
     }
-    return m->rc == 0;
-}
-
-/* With CASCADE it drops one table and then begins again, once it knows that it may drop all. */
-static int drop_database(struct request *r) {
-    const Eider__V1__CatalogEntry *own = find(r, ".");
-    if (ei_database_is_default(r->name))
-        return ei_fail(r->e, EI_INVALID, "the default database cannot be dropped");
-    r->out->has_rows = !ei_database_exists(r->in, r->name);
-    if (r->out->has_rows)
-        return r->s->if_exists ? 0 : ei_database_missing(r->name, r->e);
-    struct members members = {.r = r};
-    char *prefix = ei_asprintf("%s.", r->name);
-    ei_catalog_list(r->in->catalog, prefix, false, check_member, &members);
-    bool empty = members.last == NULL;
-    const Eider__V1__CatalogEntry *member =
-        empty ? own : ei_catalog_find(r->in->catalog, members.last);
-    free(prefix);
-    free(members.last);
-    if (members.rc != 0)
-        return -1;
     if (member == NULL)
-        return ei_fail(r->e, EI_STALE, "database %s was changed meanwhile: run the statement again",
-                       r->name);
-    if (empty)
-        return drop_entry(r, own);
+        return drop(r, EI_CATALOG_DATABASES, r->there);
     if (!r->s->cascade)
         return ei_fail(r->e, EI_INVALID,
-                       "database %s is not empty: drop its tables first, or add CASCADE", r->name);
-    r->out->repeats = members.entries > 1;
-    return drop_entry(r, member);
+                       "database %s is not empty: drop its tables first, or add CASCADE",
+                       r->name.database);
+    if (ei_catalog_get(r->in, space, member->name, &member, r->e) != 0)
+        return -1;
+    r->out->repeats = count > 1;
+    return member != NULL ? drop(r, space, member)
+                          : ei_fail(r->e, EI_STALE,
+                                    "database %s was changed meanwhile: run the statement again",
+                                    r->name.database);
+}
+
+static int drop_database(struct request *r) {
+    if (is_default(r))
+        return ei_fail(r->e, EI_INVALID, "the default database cannot be dropped");
+    r->out->has_rows = r->there == NULL;
+    if (r->there == NULL)
+        return r->s->if_exists ? 0 : ei_database_missing(r->name.database, r->e);
+    return ei_may_use(r->in, r->there, EI_MAY_CHANGE, r->e) == 0 ? drop_members(r) : -1;
 }
 
 static int use(struct request *r) {
-    if (!ei_database_exists(r->in, r->name))
-        return ei_database_missing(r->name, r->e);
+    const char *database = r->name.database != NULL ? r->name.database : "";
+    if (r->there == NULL && r->name.database != NULL)
+        return ei_database_missing(database, r->e);
     r->out->has_rows = true;
-    r->out->setting =
-        (struct ei_setting){ei_strdup(EI_SETTING_DATABASE),
-                            ei_database_is_default(r->name) ? NULL : ei_strdup(r->name)};
+    r->out->setting = (struct ei_setting){ei_strdup(EI_SETTING_DATABASE),
+                                          r->name.catalog != NULL
+                                              ? ei_asprintf("%s:%s", r->name.catalog, database)
+                                          : is_default(r) ? NULL
+                                                          : ei_strdup(database)};
     return 0;
 }
 
-static void begin_pairs(struct ei_prepared *out, const char *first, const char *second) {
-    out->has_rows = true;
-    ei_plan_schema_add(&out->rows.schema, first, "VARCHAR");
-    ei_plan_schema_add(&out->rows.schema, second, "VARCHAR");
-}
-
-static int show_databases(struct request *r) {
+static int show_names(struct request *r, enum ei_catalog_space space) {
+    struct ei_local_rows *rows = &r->out->rows;
     struct ei_catalog_page all;
-    if (ei_table_catalog_list(ei_masters_catalog(r->in), EI_CATALOG_DATABASES, NULL, &all, r->e) !=
-        0)
+    if (ei_table_catalog_list(r->catalog, (struct ei_catalog_listing){space, r->name.database},
+                              &all, r->e) != 0)
         return -1;
-    begin_pairs(r->out, "name", "comment");
+    r->out->has_rows = true;
+    ei_plan_schema_add(&rows->schema, "name", "VARCHAR");
+    if (r->name.catalog == NULL)
+        ei_plan_schema_add(&rows->schema, "comment", "VARCHAR");
     for (size_t i = 0; i < all.count; i++) {
-        ei_local_cell(&r->out->rows, all.items[i]->name.database);
-        ei_local_cell(&r->out->rows, all.items[i]->comment != NULL ? all.items[i]->comment : "");
+        ei_local_cell(rows, all.items[i]->name.name);
+        if (r->name.catalog == NULL)
+            ei_local_cell(rows, all.items[i]->comment != NULL ? all.items[i]->comment : "");
     }
     return 0;
 }
 
-struct table_rows {
-    struct ei_local_rows *out;
-    bool only_default;
-};
-
-static bool put_table_row(void *data, const Eider__V1__CatalogEntry *entry) {
-    const struct table_rows *t = data;
-    if (entry->kind > EIDER__V1__TABLE_KIND__TABLE_VIEW ||
-        (t->only_default && strchr(entry->name, '.') != NULL))
-        return true;
-    ei_local_cell(t->out, entry->name);
-    ei_local_cell(t->out, entry->sql);
-    ei_local_cell(t->out, ei_table_kind_name((enum ei_table_kind)entry->kind));
-    ei_local_cell(t->out, ei_catalog_cached(entry) ? "true" : "false");
-    return true;
+static int show_databases(struct request *r) {
+    return show_names(r, EI_CATALOG_DATABASES);
 }
 
-void ei_catalog_rows(struct ei_catalog *catalog, const char *database, struct ei_local_rows *out) {
-    struct table_rows t = {out, database != NULL && ei_database_is_default(database)};
-    char *prefix =
-        database == NULL || t.only_default ? ei_strdup("") : ei_asprintf("%s.", database);
+/* A failure to reach the masters is reported at the end of planning. */
+void ei_catalog_rows(const struct ei_prepare_input *in, const char *database,
+                     struct ei_local_rows *out) {
+    const struct ei_catalog_listing listing = {
+        .database = database != NULL && !ei_database_is_default(database) ? database : NULL,
+        .everywhere = database == NULL,
+        .sources = true};
+    struct ei_catalog_page all;
     ei_plan_schema_add(&out->schema, "name", "VARCHAR");
     ei_plan_schema_add(&out->schema, "from", "VARCHAR");
     ei_plan_schema_add(&out->schema, "kind", "VARCHAR");
     ei_plan_schema_add(&out->schema, "cached", "BOOLEAN");
-    ei_catalog_list(catalog, prefix, true, put_table_row, &t);
-    free(prefix);
+    (void)ei_table_catalog_list(ei_masters_catalog(in), listing, &all, &(struct ei_error){0});
+    for (size_t i = 0; i < all.count; i++) {
+        ei_local_cell(out, all.items[i]->key);
+        ei_local_cell(out, all.items[i]->source);
+        ei_local_cell(out, ei_table_kind_name((enum ei_table_kind)all.items[i]->kind));
+        ei_local_cell(out, all.items[i]->cached ? "true" : "false");
+    }
 }
 
 static int show_tables(struct request *r) {
-    const char *database = r->s->table.database;
-    if (r->s->table.catalog != NULL)
-        return ei_connection_missing(r->s->table.catalog, r->e);
-    if (database != NULL && !ei_database_exists(r->in, database))
-        return ei_database_missing(database, r->e);
+    if (r->name.database != NULL && r->there == NULL && r->catalog->ops->source == NULL)
+        return ei_database_missing(r->name.database, r->e);
+    if (r->name.catalog != NULL)
+        return show_names(r, EI_CATALOG_TABLES);
     r->out->has_rows = true;
-    ei_catalog_rows(r->in->catalog, database, &r->out->rows);
+    ei_catalog_rows(r->in, r->name.database, &r->out->rows);
     return 0;
 }
 
 /* ---- for Spark ---- */
 
 static int put_function(struct request *r) {
-    const Eider__V1__CatalogEntry *there = find(r, "()");
-    char *name = ei_asprintf("%s()", r->name);
-    r->out->entry =
-        ei_catalog_entry(there, name, EIDER__V1__TABLE_KIND__TABLE_FUNCTION, r->s->value, NULL);
-    r->out->or_replace = r->out->alters = there != NULL;
-    r->out->expected_revision = there != NULL ? there->revision : 0;
-    free(name);
-    if (there != NULL && there->kind != EIDER__V1__TABLE_KIND__TABLE_FUNCTION)
-        return ei_fail(r->e, EI_EXISTS, "table \"%s\" exists already", there->name);
-    return 0;
+    const struct ei_table_definition d = {.kind = EI_DEFINITION_FUNCTION, .source = r->s->value};
+    r->out->change.alters = r->there != NULL;
+    r->out->change.keeps_columns = true;
+    return ei_change_plan(r->in, EI_CATALOG_FUNCTIONS, r->there != NULL ? r->there->name : r->name,
+                          r->there, &d, r->out, r->e);
 }
 
 static int drop_function(struct request *r) {
-    const Eider__V1__CatalogEntry *there = find(r, "()");
-    if (there == NULL)
-        return ei_fail(r->e, EI_NOT_FOUND, "there is no function \"%s\"", r->name);
-    return drop_entry(r, there);
+    if (r->there == NULL)
+        return ei_fail(r->e, EI_NOT_FOUND, "there is no function \"%s\"", r->name.name);
+    return drop(r, EI_CATALOG_FUNCTIONS, r->there);
+}
+
+/* ---- what the statement is about ---- */
+
+/* USE and SHOW also take a catalog alone. The database main is always that of the masters. */
+static int find_database(struct request *r) {
+    const struct ei_table_name used = ei_database_in_use(r->in);
+    const enum ei_statement_kind kind = r->s->kind;
+    bool shows = kind == EI_STATEMENT_SHOW_TABLES || kind == EI_STATEMENT_SHOW_DATABASES;
+    struct ei_table_name *name = &r->name;
+    struct ei_table_catalog *named = NULL;
+    *name = (struct ei_table_name){r->s->table.catalog, shows ? r->s->table.database : r->s->name};
+    if (name->catalog == NULL && name->database != NULL && (shows || kind == EI_STATEMENT_USE) &&
+        r->catalog->ops->attached(r->catalog, name->database, &named, r->e) != 0)
+        return -1;
+    if (named != NULL)
+        *name = (struct ei_table_name){name->database};
+    else if (name->catalog == NULL && used.catalog != NULL &&
+             (name->database == NULL || strcasecmp(name->database, "main") != 0))
+        *name = (struct ei_table_name){used.catalog,
+                                       name->database == NULL && kind == EI_STATEMENT_SHOW_TABLES
+                                           ? used.database
+                                           : name->database};
+    if (name->catalog != NULL &&
+        ei_table_catalog_of(r->catalog, &(struct ei_table_name){name->catalog}, &r->catalog,
+                            r->e) != 0)
+        return -1;
+    if (r->catalog->ops->source != NULL && !shows)
+        return ei_fail(r->e, EI_UNSUPPORTED,
+                       "%s does not work on the connection %s: name its tables as %s.table",
+                       ei_statement_words(kind), name->catalog, name->catalog);
+    if (name->database == NULL || r->catalog->ops->source != NULL)
+        return 0;
+    return r->catalog->ops->get(r->catalog, EI_CATALOG_DATABASES, *name, &r->there, r->e);
+}
+
+static int find_function(struct request *r) {
+    r->name.name = r->s->name;
+    return ei_catalog_get(r->in, EI_CATALOG_FUNCTIONS, r->name, &r->there, r->e);
 }
 
 int ei_database_statement(const struct ei_prepare_input *in, struct ei_binder *b,
@@ -224,5 +252,8 @@ int ei_database_statement(const struct ei_prepare_input *in, struct ei_binder *b
         [EI_STATEMENT_DROP_FUNCTION] = drop_function,
     };
     EI_ASSERT(s->kind < EI_ARRAY_LEN(PREPARE) && PREPARE[s->kind] != NULL);
-    return PREPARE[s->kind](&(struct request){in, b, s, s->name, out, e});
+    struct request r = {in, b, s, out, e, ei_masters_catalog(in)};
+    bool of_function =
+        s->kind == EI_STATEMENT_CREATE_FUNCTION || s->kind == EI_STATEMENT_DROP_FUNCTION;
+    return (of_function ? find_function : find_database)(&r) == 0 ? PREPARE[s->kind](&r) : -1;
 }

@@ -26,7 +26,7 @@ static int bind_values(const struct binding *x, const struct ei_when_clause *w,
         const struct ei_table_column *column = ei_definition_column(x->table, name);
         if (column == NULL)
             return ei_fail(x->e, EI_INVALID, "%s: table %s has no column %s", x->m->statement,
-                           x->m->table->name, name);
+                           x->m->table->key, name);
         size_t at = (size_t)(column - columns.items);
         if (values[at] != NULL)
             return ei_fail(x->e, EI_INVALID, "%s: column %s is named twice", x->m->statement, name);
@@ -52,8 +52,7 @@ static int bind_clause(const struct binding *x, const struct ei_when_clause *w) 
         if (values[i] == NULL && w->side == EI_DML_ONLY_SOURCE)
             values[i] = x->defaults.items[i];
         if (values[i] != NULL)
-            values[i] =
-                ei_column_checked(x->arena, x->m->table->name, &columns.items[i], values[i]);
+            values[i] = ei_column_checked(x->arena, x->m->table->key, &columns.items[i], values[i]);
     }
     return 0;
 }

@@ -14,7 +14,7 @@ struct ei_dml_action {
 
 struct ei_dml {
     const char *statement; /* "UPDATE", "DELETE" or "MERGE" */
-    const Eider__V1__CatalogEntry *table;
+    const struct ei_table_definition *table;
     const struct ei_table_definition *definition;
     struct ei_table_snapshot manifest;
     const char *alias;  /* quoted */

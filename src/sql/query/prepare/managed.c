@@ -4,11 +4,8 @@
 #include "foundation/base/mem.h"
 #include "sql/query/catalog/kinds.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define DIRECTORY_NAME_MAX 60
 
 struct ei_storage ei_host_storage(const struct ei_query_host *h) {
     return (struct ei_storage){h->agent, EI_AGENT_ITSELF, .durable = true};
@@ -32,24 +29,24 @@ int ei_managed_latest(const struct ei_prepare_input *in, const char *key,
     return rc;
 }
 
-static int open_version(const struct ei_query_host *h, const struct ei_table_definition *d,
+static int open_version(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                         const char *id, struct ei_table_snapshot *out, struct ei_error *e) {
-    const struct ei_table_ref table = {ei_managed_format(d->format, e), d->key, d->source,
-                                       ei_host_storage(h), h->memo};
+    struct ei_table_ref table;
     *out = (struct ei_table_snapshot){0};
-    return table.format != NULL ? ei_table_snapshot(&table, &(struct ei_table_version){id}, out, e)
-                                : -1;
+    return ei_table_ref_of(in, d, &table, e) == 0
+               ? ei_table_snapshot(&table, &(struct ei_table_version){id}, out, e)
+               : -1;
 }
 
 /* If planning takes so long that the definition's snapshot expires, the latest one is read. */
 int ei_managed_open(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                     struct ei_table_snapshot *out, struct ei_error *e) {
     const struct ei_table_definition *latest;
-    int rc = open_version(in->host, d, NULL, out, e);
-    if (rc != 0 && e->code == EI_NOT_FOUND &&
+    int rc = open_version(in, d, NULL, out, e);
+    if (rc != 0 && e->code == EI_NOT_FOUND && ei_table_is_own(d) &&
         ei_managed_latest(in, d->key, &latest, &(struct ei_error){0}) == 0 && latest != NULL &&
         latest->created_ms == d->created_ms)
-        rc = open_version(in->host, latest, NULL, out, e);
+        rc = open_version(in, latest, NULL, out, e);
     return rc;
 }
 
@@ -137,7 +134,7 @@ static int open_part(const struct ei_prepare_input *in, const char *name,
     char *id = ei_strndup(mark + 1, (size_t)(span - mark - 1));
     size_t first = strtoul(span + 1, &end, 10),
            behind = *end == '-' ? strtoul(end + 1, NULL, 10) : 0;
-    bool planned = ei_may_select(in, d, e) == 0 && open_version(in->host, d, id, s, e) == 0 &&
+    bool planned = ei_may_select(in, d, e) == 0 && open_version(in, d, id, s, e) == 0 &&
                    ei_table_plan_files(s, NULL, &files, e) == 0;
     for (size_t i = first; i < EI_MIN(behind, files.count); i++)
         (void)ei_map_put(names, name_of(&files.items[i]), names);
@@ -162,20 +159,11 @@ int ei_managed_load_part(const struct ei_prepare_input *in, duckdb_connection *f
 
 /* ---- writes ---- */
 
-/* TABLES/NAME-TOKEN; the token keeps a table from the files of its predecessors. */
-struct ei_write *ei_managed_create(const struct ei_prepare_input *in, const char *name,
+struct ei_write *ei_managed_create(const struct ei_table_definition *d, const char *directory,
                                    const struct ei_table_format *format) {
-    const struct ei_query_host *h = in->host;
     struct ei_write *w = ei_malloc(sizeof *w);
-    bool in_store = !h->tables_shared && ei_agent_has_store(h->agent);
-    char *leaf = ei_strndup(name, strnlen(name, DIRECTORY_NAME_MAX));
-    for (char *p = leaf; *p != '\0'; p++)
-        if (!isalnum((unsigned char)*p))
-            *p = '_';
-    *w = (struct ei_write){format, .own = true, .name = ei_strdup(name)};
-    w->target = ei_asprintf("%s/%s-%08x", in_store ? EI_STORE_TABLES : h->tables_dir, leaf,
-                            (unsigned)ei_random_u64());
-    free(leaf);
+    *w = (struct ei_write){format, .target = ei_strdup(directory), .own = ei_table_is_own(d),
+                           .name = ei_strdup(d->key)};
     return w;
 }
 

@@ -161,10 +161,10 @@ static int macro_tree(struct ei_binder *b, size_t macro, struct json_object *arg
 
 /* ---- SHOW TABLES ---- */
 
-static char *catalogue_sql(struct ei_catalog *catalog) {
+static char *catalogue_sql(const struct ei_prepare_input *in) {
     struct ei_local_rows rows = {0};
     struct ei_buf sql = {0};
-    ei_catalog_rows(catalog, NULL, &rows);
+    ei_catalog_rows(in, NULL, &rows);
     size_t width = rows.schema.count;
     for (size_t column = 0; column < width; column++) { /* one constant each, however many rows */
         struct json_object *cells = json_object_new_array();
@@ -199,13 +199,13 @@ static char *deserialized(struct ei_binder *b, struct json_object *argument) {
     return text;
 }
 
-static char *sql_of(struct ei_binder *b, struct ei_catalog *catalog, struct json_object *node) {
+static char *sql_of(struct ei_binder *b, struct json_object *node) {
     static const char *const SHOWN[] = {"\"tables\"", "__show_tables_expanded"};
     struct json_object *function = ei_tree_get(node, "function");
     struct json_object *arguments = ei_tree_get(function, "children");
     for (size_t i = 0; ei_tree_is(node, "type", "SHOW_REF") && i < EI_ARRAY_LEN(SHOWN); i++)
         if (ei_tree_is(node, "table_name", SHOWN[i]))
-            return catalogue_sql(catalog);
+            return catalogue_sql(ei_binder_input(b));
     const char *name = ei_tree_str(function, "function_name");
     if (strcasecmp(name, "query_table") == 0)
         return tables_sql(b, arguments);
@@ -220,10 +220,10 @@ static char *sql_of(struct ei_binder *b, struct ei_catalog *catalog, struct json
     return ei_named_text(b, text);
 }
 
-int ei_named_expand(struct ei_binder *b, struct ei_catalog *catalog, struct json_object *node,
-                    bool *changed, struct ei_error *e) {
+int ei_named_expand(struct ei_binder *b, struct json_object *node, bool *changed,
+                    struct ei_error *e) {
     struct json_object *tree = NULL, *function = ei_tree_get(node, "function");
-    char *sql = sql_of(b, catalog, node);
+    char *sql = sql_of(b, node);
     int rc = sql == NULL ? 0 : ei_binder_parse(b, sql, &tree, e);
     free(sql);
     for (size_t i = 0; i < EI_ARRAY_LEN(MACROS) && function != NULL && rc == 0 && tree == NULL; i++)

@@ -1,19 +1,22 @@
-/* Names with a database. The catalog is one list, in which shop.orders is called "shop.orders"; the
- * tables of the default database have no prefix. */
+/* From the names that a statement has to the keys of their tables. */
 #include "sql/query/prepare/names.h"
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
 #include "sql/plan/tree.h"
+#include "sql/query/catalog/kinds.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-bool ei_database_exists(const struct ei_prepare_input *in, const char *database) {
-    char *prefix = ei_asprintf("%s.", database);
-    bool exists = ei_database_is_default(database) || ei_catalog_has_prefix(in->catalog, prefix);
-    free(prefix);
-    return exists;
+int ei_catalog_get(const struct ei_prepare_input *in, enum ei_catalog_space space,
+                   struct ei_table_name name, const struct ei_table_definition **out,
+                   struct ei_error *e) {
+    struct ei_table_catalog *catalog = ei_masters_catalog(in);
+    *out = NULL;
+    if (name.catalog != NULL && ei_table_catalog_of(catalog, &name, &catalog, e) != 0)
+        return -1;
+    return catalog->ops->get(catalog, space, name, out, e);
 }
 
 int ei_database_missing(const char *database, struct ei_error *e) {
@@ -21,67 +24,142 @@ int ei_database_missing(const char *database, struct ei_error *e) {
                    database);
 }
 
-const char *ei_database_in_use(const struct ei_prepare_input *in) {
+struct ei_table_name ei_database_in_use(const struct ei_prepare_input *in) {
     const char *database = NULL;
     for (size_t i = 0; i < in->settings.count; i++)
         if (strcmp(in->settings.items[i].name, EI_SETTING_DATABASE) == 0)
             database = in->settings.items[i].value;
-    return database;
+    const char *colon = database != NULL ? strchr(database, ':') : NULL;
+    if (colon == NULL)
+        return (struct ei_table_name){.database = database};
+    return (struct ei_table_name){ei_arena_strndup(in->arena, database, (size_t)(colon - database)),
+                                  colon[1] != '\0' ? colon + 1 : NULL};
 }
 
-static const Eider__V1__CatalogEntry *find_in(const struct ei_prepare_input *in,
-                                              const char *database, const char *table) {
-    char *name = ei_asprintf("%s.%s", database, table);
-    const Eider__V1__CatalogEntry *entry = ei_catalog_find(in->catalog, name);
-    free(name);
-    return entry;
+/* A lookup that fails counts as found: the one that follows it reports the failure. */
+static bool may_exist(const struct ei_prepare_input *in, struct ei_table_name name) {
+    const struct ei_table_definition *d;
+    return ei_table_catalog_find(ei_masters_catalog(in), ei_table_name_key(in->arena, name), &d,
+                                 &(struct ei_error){0}) != 0 ||
+           d != NULL;
+}
+
+/* Adds what USE has chosen: always to a new name, and else if that table exists. Returns its
+ * catalog. */
+static struct ei_table_catalog *complete(const struct ei_prepare_input *in,
+                                         struct ei_table_name *name, bool is_new,
+                                         struct ei_error *e) {
+    struct ei_table_name used = ei_database_in_use(in);
+    struct ei_table_catalog *root = ei_masters_catalog(in), *catalog;
+    if (ei_table_catalog_of(root, name, &catalog, e) != 0)
+        return NULL;
+    if (catalog == root->paths) {
+        const char *path = ei_arena_adopt(in->arena, ei_path_absolute(name->name, in->directory));
+        *name = ei_table_key_split(in->arena, ei_path_table_key(in->arena, name->catalog, path));
+    }
+    if (catalog != root || strpbrk(name->name, ".:") != NULL ||
+        (name->database != NULL ? used.catalog == NULL || strcasecmp(name->database, "main") == 0
+                                : used.catalog == NULL && used.database == NULL))
+        return catalog;
+    used.database = name->database != NULL ? name->database : used.database;
+    used.name = name->name;
+    if (used.catalog != NULL && ei_table_catalog_of(root, &used, &catalog, e) != 0)
+        return NULL;
+    if (!is_new && !may_exist(in, used))
+        return root;
+    *name = used;
+    return catalog;
 }
 
 /* ---- in statements ---- */
 
-static int check_key(const struct ei_prepare_input *in, const char *key, bool needs_database,
-                     struct ei_error *e) {
-    const Eider__V1__CatalogEntry *there = ei_catalog_find(in->catalog, key);
-    if (key[0] != '\0' && key[strlen(key) - 1] == ':' && there == NULL)
-        return ei_fail(e, EI_INVALID, "the name of a table cannot end with a colon");
-    if (there != NULL && there->kind > EIDER__V1__TABLE_KIND__TABLE_VIEW)
-        return ei_fail(e, EI_INVALID, "\"%s\" is neither a table nor a view", key);
-    if (!needs_database || strchr(key, '.') == NULL)
-        return 0;
-    const char *database = ei_arena_strndup(in->arena, key, strcspn(key, "."));
-    return ei_database_exists(in, database) ? 0 : ei_database_missing(database, e);
+/* The masters keep databases, functions and connections under names with these endings. */
+static int check_ending(const struct ei_prepare_input *in, const char *key, struct ei_error *e) {
+    static const char *const ENDINGS[] = {[EI_CATALOG_DATABASES] = ".",
+                                          [EI_CATALOG_FUNCTIONS] = "()",
+                                          [EI_CATALOG_CONNECTIONS] = ":"};
+    for (enum ei_catalog_space space = EI_CATALOG_DATABASES; space <= EI_CATALOG_CONNECTIONS;
+         space++) {
+        const struct ei_table_definition *other;
+        if (!ei_file_ends_with(key, ENDINGS[space]) ||
+            may_exist(in, (struct ei_table_name){.name = key}))
+            continue;
+        const char *bare = ei_arena_strndup(in->arena, key, strlen(key) - strlen(ENDINGS[space]));
+        if (ei_catalog_get(
+                in, space,
+                (struct ei_table_name){NULL, space == EI_CATALOG_DATABASES ? bare : NULL, bare},
+                &other, e) != 0)
+            return -1;
+        if (other != NULL)
+            return ei_fail(e, EI_INVALID, "\"%s\" is neither a table nor a view", key);
+        if (space == EI_CATALOG_CONNECTIONS)
+            return ei_fail(e, EI_INVALID, "the name of a table cannot end with a colon");
+    }
+    return 0;
 }
 
 const char *ei_table_resolve(const struct ei_prepare_input *in, struct ei_table_name table,
                              bool is_new, struct ei_error *e) {
-    const char *in_use = ei_database_in_use(in);
-    if (table.catalog != NULL) {
-        (void)ei_fail(e, EI_INVALID,
-                      "there is no connection \"%s\": other names are TABLE or DATABASE.TABLE",
-                      table.catalog);
+    const struct ei_table_definition *database;
+    if (complete(in, &table, is_new, e) == NULL)
         return NULL;
-    }
-    if (table.database == NULL && in_use != NULL && strchr(table.name, '.') == NULL &&
-        (is_new || find_in(in, in_use, table.name) != NULL))
-        table.database = in_use;
     const char *key = ei_table_name_key(in->arena, table);
-    return check_key(in, key, is_new && table.database != NULL, e) == 0 ? key : NULL;
+    if (table.catalog != NULL) /* it checks its own databases */
+        return key;
+    if (check_ending(in, key, e) != 0)
+        return NULL;
+    if (!is_new || table.database == NULL || strchr(key, '.') == NULL)
+        return key;
+    table.database = ei_arena_strndup(in->arena, key, strcspn(key, "."));
+    if (ei_catalog_get(in, EI_CATALOG_DATABASES, table, &database, e) == 0 && database == NULL)
+        (void)ei_database_missing(table.database, e);
+    return database != NULL ? key : NULL;
 }
 
-const Eider__V1__CatalogEntry *ei_table_to_change(const struct ei_prepare_input *in,
-                                                  const char *name, const char *statement,
-                                                  bool managed, struct ei_error *e) {
-    const Eider__V1__CatalogEntry *t = ei_catalog_find(in->catalog, name);
-    if (t != NULL && (!managed || t->kind == EIDER__V1__TABLE_KIND__TABLE_MANAGED))
+const struct ei_table_definition *ei_table_to_change(const struct ei_prepare_input *in,
+                                                     const char *name, const char *statement,
+                                                     bool managed, struct ei_error *e) {
+    const struct ei_table_definition *t;
+    if (ei_table_find(in, name, &t, e) != 0)
+        return NULL;
+    if (t != NULL && (!managed || ei_definition_has_snapshots(t)))
         return t;
     if (t == NULL)
         (void)ei_fail_as(e, EI_NOT_FOUND, EI_CONDITION_TABLE, "there is no table \"%s\"", name);
     else
         (void)ei_fail(e, EI_UNSUPPORTED,
                       "%s is %s: %s works only on managed tables, created with CREATE TABLE", name,
-                      t->kind == EIDER__V1__TABLE_KIND__TABLE_VIEW ? "a view" : "an external table",
-                      statement);
+                      t->kind == EI_DEFINITION_VIEW ? "a view" : "an external table", statement);
     return NULL;
+}
+
+int ei_table_rename(const struct ei_prepare_input *in, const struct ei_table_definition *d,
+                    struct ei_table_name to, struct ei_prepared *out, struct ei_error *e) {
+    const char *home = d->name.catalog;
+    const struct ei_table_definition *there;
+    struct ei_table_catalog *catalog;
+    if (to.database == NULL && to.catalog == NULL && strchr(to.name, '.') == NULL)
+        to.database = d->name.database;
+    if (to.catalog == NULL && strchr(to.name, ':') == NULL)
+        to.catalog = home;
+    if (to.catalog == NULL && to.database == NULL)
+        to.database = "main";
+    const char *key = ei_table_resolve(in, to, true, e);
+    if (key == NULL || ei_table_catalog_route(ei_masters_catalog(in), key, &to, &catalog, e) != 0)
+        return -1;
+    if (strcasecmp(to.catalog != NULL ? to.catalog : "", home != NULL ? home : "") != 0)
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "%s cannot move to another catalog: copy it with CREATE TABLE ... AS",
+                       d->key);
+    if (ei_table_catalog_find(ei_masters_catalog(in), key, &there, e) != 0 ||
+        ei_change_alter(in, d, out, e) != 0)
+        return -1;
+    if (there != NULL)
+        return ei_fail_as(e, EI_EXISTS, EI_CONDITION_THERE, "table \"%s\" exists already", key);
+    out->change.old_name = out->change.name;
+    out->change.name = ei_table_name_copy(&out->memory, to);
+    out->change.alters = out->change.keeps_columns = true;
+    return 0;
 }
 
 /* ---- in trees ---- */
@@ -89,7 +167,8 @@ const Eider__V1__CatalogEntry *ei_table_to_change(const struct ei_prepare_input 
 struct qualifier {
     const struct ei_prepare_input *in;
     struct json_object *tree;
-    const char *wanted; /* the name that is looked for among those of WITH */
+    const char *wanted;     /* the name that is looked for among those of WITH */
+    struct ei_strings keys; /* of the tables that were renamed */
     bool hidden, changed;
 };
 
@@ -101,23 +180,41 @@ static bool find_cte(void *arg, struct json_object *node) {
     return !q->hidden;
 }
 
+static const char *part_of(struct json_object *node, const char *member) {
+    const char *text = ei_tree_str(node, member);
+    return text[0] != '\0' ? text : NULL;
+}
+
+/* NULL: the name stays as it is, for DuckDB or for a database server. */
+static const char *key_in_tree(const struct ei_prepare_input *in, struct ei_table_name name) {
+    if (name.catalog != NULL && strcasecmp(name.catalog, "memory") == 0)
+        name.catalog = NULL;
+    if (name.catalog != NULL && strcasecmp(name.catalog, "spark_catalog") == 0 &&
+        !may_exist(in, name))
+        name.catalog = NULL;
+    const struct ei_table_catalog *catalog = complete(in, &name, false, &(struct ei_error){0});
+    if (catalog == NULL || catalog->ops->source != NULL)
+        return NULL;
+    bool named =
+        name.catalog != NULL ||
+        (name.database != NULL && strcasecmp(name.database, "main") != 0 && may_exist(in, name));
+    return named ? ei_table_name_key(in->arena, name) : NULL;
+}
+
 static void qualify_table(struct qualifier *q, struct json_object *node) {
-    const char *name = ei_tree_str(node, "table_name"), *written = ei_tree_str(node, "schema_name");
-    const char *database = written[0] != '\0' ? written : ei_database_in_use(q->in);
-    if (database == NULL || strcasecmp(database, "main") == 0)
-        return;
-    const Eider__V1__CatalogEntry *entry = ei_database_is_default(database)
-                                               ? ei_catalog_find(q->in->catalog, name)
-                                               : find_in(q->in, database, name);
-    q->wanted = name;
+    const struct ei_table_name name = {part_of(node, "catalog_name"), part_of(node, "schema_name"),
+                                       ei_tree_str(node, "table_name")};
+    const char *key = ei_arena_strdup(q->in->arena, key_in_tree(q->in, name));
+    q->wanted = name.name;
     q->hidden = false;
-    if (entry != NULL && written[0] == '\0')
+    if (key != NULL && name.database == NULL)
         ei_tree_walk(q->tree, find_cte, q);
-    if (entry == NULL || q->hidden)
+    if (key == NULL || q->hidden)
         return;
+    EI_LIST_ADD(q->in->arena, &q->keys, key);
     if (ei_tree_str(node, "alias")[0] == '\0')
-        ei_tree_set_str(node, "alias", name);
-    ei_tree_set_str(node, "table_name", entry->name);
+        ei_tree_set_str(node, "alias", name.name);
+    ei_tree_set_str(node, "table_name", key);
     ei_tree_set_str(node, "schema_name", "");
     ei_tree_set_str(node, "catalog_name", "");
     q->changed = true;
@@ -127,10 +224,22 @@ static bool qualify(void *arg, struct json_object *node) {
     struct qualifier *q = arg;
     if (ei_tree_is(node, "type", "BASE_TABLE"))
         qualify_table(q, node);
-    if (ei_tree_is_ref(node) && ei_tree_ref_parts(node) >= 3 && /* shop.orders.id */
-        find_in(q->in, ei_tree_ref_part(node, 0), ei_tree_ref_part(node, 1)) != NULL) {
-        (void)json_object_array_del_idx(ei_tree_get(node, "column_names"), 0, 1);
-        q->changed = true;
+    return true;
+}
+
+/* shop.orders.id and lake.shop.orders.id become orders.id. */
+static bool shorten_column(void *arg, struct json_object *node) {
+    const struct qualifier *q = arg;
+    size_t parts = ei_tree_is_ref(node) ? ei_tree_ref_parts(node) : 0;
+    for (size_t n = 1; n <= 2 && n + 2 <= parts; n++) {
+        const char *tail = ei_arena_printf(q->in->arena, ":%s.%s", ei_tree_ref_part(node, n - 1),
+                                           ei_tree_ref_part(node, n));
+        for (size_t i = 0; i < q->keys.count; i++)
+            if (ei_file_ends_with(q->keys.items[i], tail) ||
+                (n == 1 && strcasecmp(q->keys.items[i], tail + 1) == 0)) {
+                (void)json_object_array_del_idx(ei_tree_get(node, "column_names"), 0, n);
+                return true;
+            }
     }
     return true;
 }
@@ -138,5 +247,7 @@ static bool qualify(void *arg, struct json_object *node) {
 bool ei_names_qualify(const struct ei_prepare_input *in, struct json_object *tree) {
     struct qualifier q = {.in = in, .tree = tree};
     ei_tree_walk(tree, qualify, &q);
+    if (q.changed)
+        ei_tree_walk(tree, shorten_column, &q);
     return q.changed;
 }

@@ -5,8 +5,12 @@
 #include "sql/query/internal.h"
 #include "sql/statement/definition.h"
 
-/* Tables that were named "shop.orders" before there was CREATE DATABASE make one too. */
-bool ei_database_exists(const struct ei_prepare_input *in, const char *database);
+/* What USE has chosen. A part is NULL if it is the default one. */
+struct ei_table_name ei_database_in_use(const struct ei_prepare_input *in);
+/* In name.catalog, or else in the masters' catalog. *out is NULL if there is none. */
+int ei_catalog_get(const struct ei_prepare_input *in, enum ei_catalog_space space,
+                   struct ei_table_name name, const struct ei_table_definition **out,
+                   struct ei_error *e);
 int ei_database_missing(const char *database, struct ei_error *e);
 
 #endif

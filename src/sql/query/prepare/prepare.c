@@ -8,6 +8,8 @@
 #include "sql/query/prepare/size.h"
 #include "sql/query/remote/remote.h"
 #include "storage/text/sql.h"
+#include "sql/query/catalog/kinds.h"
+#include "sql/query/prepare/names.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -24,18 +26,14 @@ void ei_local_cell(struct ei_local_rows *r, const char *text) {
 void ei_prepared_release(struct ei_prepared *p) {
     if (p->spec != NULL)
         eider__v1__job_spec__free_unpacked(p->spec, NULL);
-    if (p->entry != NULL)
-        eider__v1__catalog_entry__free_unpacked(p->entry, NULL);
     for (size_t i = 0; i < p->doubt_count; i++)
         free(p->doubts[i]);
-    free(p->drop);
-    free(p->old_name);
     free(p->rights);
     if (p->stream != NULL)
         eider__v1__change_stream__free_unpacked(p->stream, NULL);
     ei_plan_schema_release(&p->analyzed);
     ei_write_destroy(p->write);
-    free(p->old_directory);
+    ei_arena_release(&p->memory);
     free(p->settings);
     ei_setting_release(&p->setting);
     ei_local_rows_release(&p->rows);
@@ -53,13 +51,12 @@ void ei_local_rows_release(struct ei_local_rows *r) {
 static int describe_statement(const struct ei_prepare_input *in, struct ei_binder *b,
                               const struct ei_statement *s, struct ei_prepared *out,
                               struct ei_error *e) {
-    const Eider__V1__CatalogEntry *entry =
-        s->name != NULL ? ei_catalog_find(in->catalog, s->name) : NULL;
-    const struct ei_table_definition *d =
-        entry != NULL ? ei_definition_from_entry(in->arena, entry) : &s->definition;
+    const struct ei_table_definition *d = NULL;
     struct ei_plan_schema schema = {0};
-    if (ei_prepare_schema(in, b, s->query, &schema, e) != 0)
+    if ((s->name != NULL && ei_table_find(in, s->name, &d, e) != 0) ||
+        ei_prepare_schema(in, b, s->query, &schema, e) != 0)
         return -1;
+    d = d != NULL ? d : &s->definition;
     out->has_rows = true;
     static const char *const COLUMNS[] = {"column_name", "column_type", "null",
                                           "key",         "default",     "extra"};
@@ -438,10 +435,12 @@ static int check_unchanged(const struct ei_prepare_input *in, const struct ei_st
                            struct ei_error *e) {
     if (!s->if_unchanged || s->name == NULL)
         return 0;
-    const Eider__V1__CatalogEntry *entry = ei_catalog_find(
-        in->catalog, s->table.name != NULL ? s->name : ei_arena_printf(in->arena, "%s.", s->name));
-    if (entry != NULL &&
-        ei_definition_from_entry(in->arena, entry)->fingerprint == s->definition.fingerprint)
+    const struct ei_table_name database = {s->table.catalog, s->name};
+    const struct ei_table_definition *d;
+    if ((s->table.name != NULL ? ei_table_find(in, s->name, &d, e)
+                               : ei_catalog_get(in, EI_CATALOG_DATABASES, database, &d, e)) != 0)
+        return -1;
+    if (d != NULL && d->fingerprint == s->definition.fingerprint)
         return 0;
     return ei_fail(e, EI_STALE,
                    "the definition of %s was changed meanwhile: run the statement again", s->name);
@@ -499,6 +498,7 @@ int ei_prepare(const struct ei_prepare_input *in, struct ei_prepared *out, struc
     struct ei_arena arena = {0};
     struct ei_prepare_input own = *in;
     own.arena = &arena;
+    own.catalogs = ei_masters_catalog(&own);
     *out = (struct ei_prepared){0};
     int rc = prepare(&own, out, e);
     ei_arena_release(&arena);

@@ -77,7 +77,7 @@ static void put_target(const struct ei_dml *m, bool has_files, struct ei_buf *sq
         ei_buf_puts(sql, EI_REWRITE_TABLE);
     } else {
         ei_buf_puts(sql, "(FROM main.");
-        ei_buf_sql_ident(sql, m->table->name);
+        ei_buf_sql_ident(sql, m->table->key);
         ei_buf_puts(sql, " WHERE false)");
     }
     ei_buf_printf(sql, " AS %s", m->alias);
@@ -225,7 +225,7 @@ static int search(const struct ei_prepare_input *in, struct ei_binder *b, const 
     struct ei_plan_schema schema = {0};
     struct ei_buf sql = {0};
     ei_rewrite_release(in->rewrite);
-    in->rewrite->table = ei_strdup(m->table->name);
+    in->rewrite->table = ei_strdup(m->table->key);
     in->rewrite->keeps_files = only_inserts(m);
     put_result(m, true, &sql);
     int rc = ei_prepare_schema(in, b, sql.data, &schema, e);
@@ -248,7 +248,7 @@ static int write_files(const struct ei_prepare_input *in, struct ei_binder *b,
         return ei_fail_as(e, EI_INVALID, EI_CONDITION_MERGE_CARDINALITY,
                           "%s: a row of %s matches several rows of the source, so nothing was "
                           "changed: remove the duplicates from the source",
-                          m->statement, m->table->name);
+                          m->statement, m->table->key);
     if (r->changed == 0 && first_action(m, EI_DML_ONLY_SOURCE) == NULL) {
         out->has_rows = true;
         ei_plan_schema_add(&out->rows.schema, "Count", "BIGINT");
@@ -256,10 +256,9 @@ static int write_files(const struct ei_prepare_input *in, struct ei_binder *b,
         return 0;
     }
     put_result(m, r->files.count > 0, &sql);
-    struct ei_statement s = {
-        .kind = EI_STATEMENT_INSERT, .name = m->table->name, .query = sql.data};
+    struct ei_statement s = {.kind = EI_STATEMENT_INSERT, .name = m->table->key, .query = sql.data};
     int rc = ei_define_insert(in, b, &s, m->table, out, e);
-    out->alters = !r->keeps_files;
+    out->change.alters = !r->keeps_files;
     if (rc != 0 && e->code == EI_INPUT_MISSING) /* a snapshot of the first job has expired */
         (void)ei_error_classify(e, EI_CONDITION_COMMIT_CONFLICT);
     ei_buf_release(&sql);

@@ -4,6 +4,7 @@
 #include "foundation/base/mem.h"
 #include "foundation/os/os.h"
 #include "sql/plan/tree.h"
+#include "sql/statement/entry.h"
 
 #include <glob.h>
 #include <stdlib.h>
@@ -11,26 +12,23 @@
 #include <strings.h>
 #include <sys/stat.h>
 
-static int refuse(const struct ei_prepare_input *in, const char *key, const char *owner,
-                  unsigned revoked, enum ei_action action, struct ei_error *e) {
-    struct ei_ruling told = {
-        .rule = revoked & (unsigned)action ? EI_RULE_TOLD_REVOKED : EI_RULE_TOLD, .owner = owner};
-    struct ei_thing table = {EI_THING_TABLE, key, NULL};
-    return ei_rights_refuse(&told, &in->who, &table, action, e);
-}
-
-int ei_may_use(const struct ei_prepare_input *in, const Eider__V1__CatalogEntry *entry,
+/* The privileges on a connection hold for all that is in its catalog. */
+int ei_may_use(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                enum ei_action action, struct ei_error *e) {
-    if (entry == NULL || (entry->refused & (unsigned)action) == 0)
+    if (d == NULL || (d->refused & (unsigned)action) == 0)
         return 0;
-    return refuse(in, entry->name, entry->owner, entry->revoked, action, e);
+    const char *connection = d->kind == EI_DEFINITION_CONNECTION ? d->name.name : d->name.catalog;
+    bool revoked = connection == NULL && (d->revoked & (unsigned)action) != 0;
+    struct ei_ruling told = {.rule = revoked ? EI_RULE_TOLD_REVOKED : EI_RULE_TOLD,
+                             .owner = d->owner};
+    struct ei_thing what = {connection != NULL ? EI_THING_CONNECTION : EI_THING_TABLE,
+                            connection != NULL ? connection : d->key, NULL};
+    return ei_rights_refuse(&told, &in->who, &what, action, e);
 }
 
 int ei_may_select(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                   struct ei_error *e) {
-    if ((d->refused & (unsigned)EI_MAY_SELECT) == 0)
-        return 0;
-    return refuse(in, d->key, d->owner, d->revoked, EI_MAY_SELECT, e);
+    return ei_may_use(in, d, EI_MAY_SELECT, e);
 }
 
 static bool is_below(const char *path, const char *directory) {
@@ -47,13 +45,12 @@ struct table_search {
 
 static bool find_table_of_file(void *data, const Eider__V1__CatalogEntry *t) {
     struct table_search *search = data;
-    const char *slash = strrchr(t->sql, '/');
-    if (t->kind != EIDER__V1__TABLE_KIND__TABLE_MANAGED || slash == NULL ||
-        (t->refused & EI_MAY_SELECT) != 0)
+    struct ei_arena a = {0};
+    if (t->kind != EIDER__V1__TABLE_KIND__TABLE_MANAGED || (t->refused & EI_MAY_SELECT) != 0)
         return true;
-    char *directory = ei_strndup(t->sql, (size_t)(slash - t->sql));
-    search->found = is_below(search->real, directory);
-    free(directory);
+    const char *directory = ei_table_directory(&a, ei_definition_from_entry(&a, t));
+    search->found = directory != NULL && is_below(search->real, directory);
+    ei_arena_release(&a);
     return !search->found;
 }
 

@@ -190,7 +190,7 @@ static int expand(struct expander *x, struct json_object *node, const struct sco
         return expand_table(x, node, scope, depth);
     }
     if ((ei_tree_is(node, "type", "TABLE_FUNCTION") || ei_tree_is(node, "type", "SHOW_REF")) &&
-        (ei_named_expand(x->b, ei_binder_input(x->b)->catalog, node, &x->changed, x->e) != 0 ||
+        (ei_named_expand(x->b, node, &x->changed, x->e) != 0 ||
          ei_relative_expand(x->b, node, &x->changed, x->e) != 0))
         return -1;
     struct json_object *list = ei_tree_get(ei_tree_get(node, "cte_map"), "map");

@@ -5,17 +5,18 @@
 #include "foundation/base/mem.h"
 #include "storage/connector/secret.h"
 #include "sql/query/engine.h"
+#include "sql/query/prepare/names.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-const Eider__V1__CatalogEntry *ei_connection_find(const struct ei_prepare_input *in,
-                                                  const char *name) {
-    char *entry_name = ei_asprintf("%s:", name);
-    const Eider__V1__CatalogEntry *entry = ei_catalog_find(in->catalog, entry_name);
-    free(entry_name);
-    return entry != NULL && entry->kind == EIDER__V1__TABLE_KIND__TABLE_CONNECTION ? entry : NULL;
+const struct ei_table_definition *ei_connection_find(const struct ei_prepare_input *in,
+                                                     const char *name) {
+    const struct ei_table_definition *d;
+    (void)ei_catalog_get(in, EI_CATALOG_CONNECTIONS, (struct ei_table_name){.name = name}, &d,
+                         &(struct ei_error){0});
+    return d;
 }
 
 int ei_connection_missing(const char *name, struct ei_error *e) {
@@ -25,29 +26,19 @@ int ei_connection_missing(const char *name, struct ei_error *e) {
                    name);
 }
 
-int ei_connection_may(const struct ei_prepare_input *in, const Eider__V1__CatalogEntry *entry,
-                      enum ei_action action, struct ei_error *e) {
-    if ((entry->refused & (unsigned)action) == 0)
-        return 0;
-    char *name = ei_strndup(entry->name, strlen(entry->name) - 1);
-    const struct ei_ruling told = {.rule = EI_RULE_TOLD, .owner = entry->owner};
-    (void)ei_rights_refuse(&told, &in->who, &(struct ei_thing){EI_THING_CONNECTION, name}, action,
-                           e);
-    free(name);
-    return -1;
-}
-
 static int find_settings(const void *data, const char *name, enum ei_remote_access access,
                          struct ei_buf *settings, struct ei_error *e) {
     static const enum ei_action ACTIONS[] = {EI_MAY_SELECT, EI_MAY_INSERT, EI_MAY_CHANGE};
-    const Eider__V1__CatalogEntry *entry = ei_connection_find(data, name);
-    if (entry == NULL)
-        return ei_connection_missing(name, e);
-    if (ei_connection_may(data, entry, ACTIONS[access], e) != 0)
-        return -1;
-    if (ei_secret_open(EI_SECRET_CONNECTION, entry->name, entry->sql, settings, e) != 0)
-        return ei_wrap(e, "connection %s", name);
-    return 0;
+    struct ei_prepare_input in = *(const struct ei_prepare_input *)data;
+    struct ei_arena arena = {0}; /* a stream's input has none */
+    in.arena = &arena;
+    const struct ei_table_definition *d = ei_connection_find(&in, name);
+    int rc = d != NULL ? ei_may_use(&in, d, ACTIONS[access], e) : ei_connection_missing(name, e);
+    if (rc == 0 && d != NULL &&
+        ei_secret_open(EI_SECRET_CONNECTION, d->key, d->source, settings, e) != 0)
+        rc = ei_wrap(e, "connection %s", name);
+    ei_arena_release(&arena);
+    return rc;
 }
 
 static const char *time_zone_of(const struct ei_prepare_input *in) {

@@ -10,11 +10,9 @@
 
 /* ---- connections.c ---- */
 
-const Eider__V1__CatalogEntry *ei_connection_find(const struct ei_prepare_input *in,
-                                                  const char *name); /* or NULL */
+const struct ei_table_definition *ei_connection_find(const struct ei_prepare_input *in,
+                                                     const char *name); /* or NULL */
 int ei_connection_missing(const char *name, struct ei_error *e);
-int ei_connection_may(const struct ei_prepare_input *in, const Eider__V1__CatalogEntry *entry,
-                      enum ei_action action, struct ei_error *e);
 
 /* It borrows from both. */
 struct ei_remote_context ei_remote_context_of(const struct ei_prepare_input *in,

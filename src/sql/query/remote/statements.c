@@ -17,12 +17,19 @@
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
+/* The catalog of a database server, or NULL. The others hold tables of files. */
+static struct ei_table_catalog *server_named(const struct ei_prepare_input *in, const char *name) {
+    struct ei_table_catalog *root = ei_masters_catalog(in), *found = NULL;
+    (void)root->ops->attached(root, name, &found, &(struct ei_error){0});
+    return found != NULL && found->ops->source != NULL ? found : NULL;
+}
+
 /* The name with its connection as the catalog, which is NULL if it is not of a connection. */
 static struct ei_table_name remote_name(const struct ei_prepare_input *in,
                                         struct ei_table_name name) {
     if (name.catalog == NULL)
         name = (struct ei_table_name){name.database, NULL, name.name};
-    if (name.catalog != NULL && ei_connection_find(in, name.catalog) == NULL)
+    if (name.catalog != NULL && server_named(in, name.catalog) == NULL)
         name.catalog = NULL;
     return name;
 }
@@ -52,12 +59,8 @@ static int become_call(struct expansion *x, struct json_object *node, const char
                        const char *schema) {
     const char *name = ei_tree_str(node, "table_name"), *alias = ei_tree_str(node, "alias");
     struct ei_table_name table = {connection, schema, name};
-    struct ei_table_catalog *catalog = ei_masters_catalog(ei_binder_input(x->binder));
-    const char *source = ei_table_catalog_of(catalog, &table, &catalog, x->e) == 0
-                             ? ei_table_catalog_source(catalog, table, x->e)
-                             : NULL;
-    if (source == NULL)
-        return -1;
+    struct ei_table_catalog *catalog = server_named(ei_binder_input(x->binder), connection);
+    const char *source = catalog->ops->source(catalog, table);
     char *key = seen_key(schema != NULL ? schema : connection, name);
     struct json_object *tree = NULL;
     struct ei_buf sql = {0};
@@ -86,7 +89,7 @@ static bool expand_table(void *expansion, struct json_object *node) {
                *schema = ei_tree_str(node, "schema_name");
     const char *connection = catalog[0] != '\0' ? catalog : schema;
     if (x->rc != 0 || !ei_tree_is(node, "type", "BASE_TABLE") || connection[0] == '\0' ||
-        ei_connection_find(ei_binder_input(x->binder), connection) == NULL)
+        server_named(ei_binder_input(x->binder), connection) == NULL)
         return x->rc == 0;
     x->rc = become_call(x, node, connection, catalog[0] != '\0' ? schema : NULL);
     return false;
@@ -165,7 +168,8 @@ static void identify_batch(const struct ei_prepare_input *in, struct ei_statemen
 static int rewrite_as_copy(const struct ei_prepare_input *in, struct ei_statement *s,
                            struct ei_error *e) {
     const struct ei_table_name name = remote_name(in, s->table);
-    if (name.catalog == NULL || s->kind == EI_STATEMENT_DESCRIBE || ei_is_remote_statement(in, s))
+    if (name.catalog == NULL || name.name == NULL || s->kind == EI_STATEMENT_DESCRIBE ||
+        ei_is_remote_statement(in, s))
         return 0;
     return ei_remote_as_copy(in->arena, name, s, e);
 }
@@ -232,9 +236,9 @@ static int read_settings(const struct ei_prepare_input *in, struct ei_binder *b,
 static int make_entry(const struct ei_prepare_input *in, struct ei_binder *b,
                       const struct ei_statement *s, struct ei_prepared *out, struct ei_error *e) {
     const char *name = s->name;
-    const Eider__V1__CatalogEntry *there = ei_connection_find(in, name);
+    const struct ei_table_definition *there = ei_connection_find(in, name);
     struct ei_buf settings = {0}, text = {0};
-    char *entry_name = there != NULL ? ei_strdup(there->name) : ei_asprintf("%s:", name);
+    char *entry_name = there != NULL ? ei_strdup(there->key) : ei_asprintf("%s:", name);
     int rc = read_settings(in, b, s, &settings, e);
     if (rc == 0)
         rc =
@@ -242,10 +246,12 @@ static int make_entry(const struct ei_prepare_input *in, struct ei_binder *b,
     if (rc == 0) {
         struct ei_buf url = {0};
         ei_settings_print_url(&settings, &url);
-        out->entry = ei_catalog_entry(there, entry_name, EIDER__V1__TABLE_KIND__TABLE_CONNECTION,
-                                      text.data, url.data);
-        out->expected_revision = there != NULL ? there->revision : 0;
-        out->alters = true;
+        const struct ei_table_definition d = {
+            .kind = EI_DEFINITION_CONNECTION, .source = text.data, .comment = url.data};
+        out->change.alters = out->change.keeps_columns = true;
+        rc = ei_change_plan(in, EI_CATALOG_CONNECTIONS,
+                            there != NULL ? there->name : (struct ei_table_name){.name = name},
+                            there, &d, out, e);
         ei_buf_release(&url);
     }
     ei_pairs_wipe(&settings);
@@ -257,12 +263,16 @@ static int make_entry(const struct ei_prepare_input *in, struct ei_binder *b,
 static int create_connection(const struct ei_prepare_input *in, struct ei_binder *b,
                              const struct ei_statement *s, struct ei_prepared *out,
                              struct ei_error *e) {
-    const Eider__V1__CatalogEntry *there = ei_connection_find(in, s->name);
-    out->or_replace = s->or_replace;
-    out->if_not_exists = s->if_not_exists;
+    const struct ei_table_definition *there = ei_connection_find(in, s->name);
+    out->change.or_replace = s->or_replace;
+    out->change.if_not_exists = s->if_not_exists;
     if (s->name[strspn(s->name, NAME_CHARACTERS)] != '\0')
         return ei_fail(e, EI_INVALID, "a connection needs a name of letters, digits and _");
-    if (ei_database_exists(in, s->name) ||
+    const struct ei_table_definition *database;
+    if (ei_catalog_get(in, EI_CATALOG_DATABASES, (struct ei_table_name){.database = s->name},
+                       &database, e) != 0)
+        return -1;
+    if (database != NULL ||
         ei_word_in(s->name,
                    "memory system temp information_schema pg_catalog global_temp spark_catalog"))
         return ei_fail(e, EI_EXISTS, "\"%s\" is the name of a database", s->name);
@@ -272,37 +282,35 @@ static int create_connection(const struct ei_prepare_input *in, struct ei_binder
     if (there != NULL && !s->or_replace)
         return ei_fail(e, EI_EXISTS, "connection \"%s\" exists already; use CREATE OR REPLACE",
                        s->name);
-    if (there != NULL && ei_connection_may(in, there, EI_MAY_CHANGE, e) != 0)
+    if (there != NULL && ei_may_use(in, there, EI_MAY_CHANGE, e) != 0)
         return -1;
     return make_entry(in, b, s, out, e);
 }
 
 static int drop_connection(const struct ei_prepare_input *in, const struct ei_statement *s,
                            struct ei_prepared *out, struct ei_error *e) {
-    const Eider__V1__CatalogEntry *there = ei_connection_find(in, s->name);
-    out->if_exists = s->if_exists;
+    const struct ei_table_definition *there = ei_connection_find(in, s->name);
+    out->change.if_exists = s->if_exists;
     out->has_rows = there == NULL;
     if (there == NULL)
         return s->if_exists ? 0 : ei_connection_missing(s->name, e);
-    out->drop = ei_strdup(there->name);
-    out->expected_revision = there->revision;
-    return ei_connection_may(in, there, EI_MAY_CHANGE, e);
+    if (ei_may_use(in, there, EI_MAY_CHANGE, e) != 0)
+        return -1;
+    return ei_change_plan(in, EI_CATALOG_CONNECTIONS, there->name, there, NULL, out, e);
 }
 
-static bool put_connection_row(void *data, const Eider__V1__CatalogEntry *entry) {
-    if (entry->kind != EIDER__V1__TABLE_KIND__TABLE_CONNECTION)
-        return true;
-    char *name = ei_strndup(entry->name, strlen(entry->name) - 1);
-    ei_local_cell(data, name);
-    ei_local_cell(data, entry->comment);
-    free(name);
-    return true;
-}
-
-static void show_connections(const struct ei_prepare_input *in, struct ei_local_rows *rows) {
+static int show_connections(const struct ei_prepare_input *in, struct ei_local_rows *rows,
+                            struct ei_error *e) {
+    struct ei_catalog_page all;
+    int rc = ei_table_catalog_list(ei_masters_catalog(in),
+                                   (struct ei_catalog_listing){EI_CATALOG_CONNECTIONS}, &all, e);
     ei_plan_schema_add(&rows->schema, "name", "VARCHAR");
     ei_plan_schema_add(&rows->schema, "url", "VARCHAR");
-    ei_catalog_list(in->catalog, "", false, put_connection_row, rows);
+    for (size_t i = 0; i < all.count; i++) {
+        ei_local_cell(rows, all.items[i]->name.name);
+        ei_local_cell(rows, all.items[i]->comment);
+    }
+    return rc;
 }
 
 /* DuckDB checks the types, and spells them as a catalog expects. */
@@ -327,7 +335,6 @@ static int ask_catalog(const struct ei_prepare_input *in, struct ei_binder *b,
                        const struct ei_statement *s, struct ei_prepared *out, struct ei_error *e) {
     struct ei_table_name name = s->table;
     struct ei_table_catalog *catalog;
-    struct ei_catalog_page all;
     out->has_rows = true;
     if (ei_table_catalog_of(ei_masters_catalog(in), &name, &catalog, e) != 0)
         return -1;
@@ -335,27 +342,15 @@ static int ask_catalog(const struct ei_prepare_input *in, struct ei_binder *b,
         const struct ei_catalog_change drop = {.name = name, .if_exists = s->if_exists};
         return ei_table_catalog_change(catalog, &drop, e) == 0 ? 0 : -1;
     }
-    if (s->kind == EI_STATEMENT_CREATE_TABLE) {
-        ei_plan_schema_add(&out->rows.schema, "Count", "BIGINT");
-        ei_local_cell(&out->rows, "0");
-        return create_table(b, s, catalog, name, e);
-    }
-    enum ei_catalog_space space =
-        s->kind == EI_STATEMENT_SHOW_TABLES ? EI_CATALOG_TABLES : EI_CATALOG_DATABASES;
-    if (ei_table_catalog_list(catalog, space, name.database, &all, e) != 0)
-        return -1;
-    ei_plan_schema_add(&out->rows.schema, "name", "VARCHAR");
-    for (size_t i = 0; i < all.count; i++)
-        ei_local_cell(&out->rows, all.items[i]->name.name);
-    return 0;
+    ei_plan_schema_add(&out->rows.schema, "Count", "BIGINT");
+    ei_local_cell(&out->rows, "0");
+    return create_table(b, s, catalog, name, e);
 }
 
 bool ei_is_remote_statement(const struct ei_prepare_input *in, const struct ei_statement *s) {
     bool creates =
         s->kind == EI_STATEMENT_CREATE_TABLE && s->query == NULL && !s->explain && !in->submitted;
-    if (s->kind == EI_STATEMENT_SHOW_DATABASES)
-        return s->table.catalog != NULL;
-    if (creates || s->kind == EI_STATEMENT_SHOW_TABLES || s->kind == EI_STATEMENT_DROP_TABLE)
+    if (creates || s->kind == EI_STATEMENT_DROP_TABLE)
         return remote_name(in, s->table).catalog != NULL;
     return s->kind == EI_STATEMENT_CREATE_CONNECTION || s->kind == EI_STATEMENT_DROP_CONNECTION ||
            s->kind == EI_STATEMENT_SHOW_CONNECTIONS;
@@ -372,6 +367,5 @@ int ei_remote_statement(const struct ei_prepare_input *in, struct ei_binder *b,
     if (s->kind != EI_STATEMENT_SHOW_CONNECTIONS)
         return ask_catalog(in, b, s, out, e);
     out->has_rows = true;
-    show_connections(in, &out->rows);
-    return 0;
+    return show_connections(in, &out->rows, e);
 }

@@ -108,7 +108,7 @@ int ei_remote_copy(const struct ei_prepare_input *in, struct ei_binder *b,
     rc = begin(in, s, &plan, out->write, e);
     if (rc == 0 && plan.skip) {
         write_nothing(out);
-        out->if_not_exists = true;
+        out->change.if_not_exists = true;
     } else if (rc == 0) {
         rc = attach(b, &schema, &plan, out, e);
     }

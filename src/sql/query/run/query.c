@@ -459,7 +459,7 @@ static const char *why_not_submitted(const struct ei_prepared *p) {
         return "a PIVOT that is submitted must name its values: ON x IN ('a', 'b')";
     if (p->spec != NULL && (p->after == EI_AFTER_STREAM || p->after == EI_AFTER_WRITE))
         return NULL;
-    return p->if_not_exists && p->has_rows
+    return p->change.if_not_exists && p->has_rows
                ? "it exists already: there is nothing to do"
                : "only queries, COPY, INSERT and CREATE TABLE ... AS can be submitted as a job";
 }

@@ -86,7 +86,6 @@ struct ei_query {
     bool list_read;          /* of the files that were written */
     enum ei_code unanswered; /* why a call of its commit to the master got no answer */
     bool master_changed;     /* since that commit began */
-    uint64_t commit_job;     /* with `commits`, for the lane */
     unsigned conflicts;
     Eider__V1__TurnKind turn; /* that some statement had at its table when it was planned */
     char *contended;          /* the table at which it takes turns with others, or NULL */
@@ -153,8 +152,8 @@ void ei_change_stream(struct ei_query *q); /* what was prepared */
 
 /* change.c */
 void ei_change_catalog(struct ei_query *q); /* what was prepared */
-/* In a work lane: gives the prepared change to the catalog. Returns as ei_catalog_write. */
-int ei_change_send(const struct ei_query *q, struct ei_error *e);
+/* For ei_change_apply and ei_change_commit. */
+struct ei_prepare_input ei_change_input(const struct ei_query *q, struct ei_arena *a);
 /* The job's result is here and is not for the client: files to commit, figures to show, ... */
 void ei_change_after_job(struct ei_query *q);
 

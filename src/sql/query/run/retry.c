@@ -13,7 +13,8 @@
 static const char *table_of(const struct ei_query *q) {
     if (q->rewrite.table != NULL)
         return q->rewrite.table;
-    return q->prepared.write != NULL && q->prepared.entry != NULL ? q->prepared.entry->name : NULL;
+    return q->prepared.write != NULL && q->prepared.definition != NULL ? q->prepared.definition->key
+                                                                       : NULL;
 }
 
 static bool replaces_table(const struct ei_query *q) {

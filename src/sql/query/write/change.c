@@ -11,31 +11,19 @@
 #include <string.h>
 #include <unistd.h>
 
-int ei_change_send(const struct ei_query *q, struct ei_error *e) {
-    const struct ei_prepared *p = &q->prepared;
-    struct ei_arena arena = {0};
-    const struct ei_prepare_input in = {
-        .arena = &arena, .host = q->host, .who = {q->asker.user, (enum ei_access)q->asker.access}};
-    struct ei_catalog_change change = {.name.name = p->entry != NULL ? p->entry->name : p->drop,
-                                       .old_name.name = p->old_name,
-                                       .revision = p->expected_revision,
-                                       .or_replace = p->or_replace,
-                                       .if_exists = p->if_exists,
-                                       .if_not_exists = p->if_not_exists,
-                                       .alters = p->alters,
-                                       .job = q->commit_job};
-    if (p->entry != NULL) {
-        change.definition = ei_definition_from_entry(&arena, p->entry);
-        change.keeps_columns = p->entry->definition.len == 0;
-    }
-    int rc = ei_table_catalog_change(ei_masters_catalog(&in), &change, e);
-    ei_arena_release(&arena);
-    return rc;
+struct ei_prepare_input ei_change_input(const struct ei_query *q, struct ei_arena *a) {
+    return (struct ei_prepare_input){.arena = a,
+                                     .catalog = q->catalog,
+                                     .host = q->host,
+                                     .who = {q->asker.user, (enum ei_access)q->asker.access}};
 }
 
 static void change_work(struct ei_query *q) {
     const struct ei_storage storage = ei_host_storage(q->host);
-    q->work_rc = ei_change_send(q, &q->error);
+    struct ei_arena arena = {0};
+    const struct ei_prepare_input in = ei_change_input(q, &arena);
+    q->work_rc = ei_change_apply(&in, &q->prepared, &q->error);
+    ei_arena_release(&arena);
     /* ANALYZE would scan a busy table over and over. */
     if (q->work_rc < 0 && q->error.code == EI_STALE && q->prepared.after != EI_AFTER_STATS)
         (void)ei_error_classify(&q->error, EI_CONDITION_COMMIT_CONFLICT);
@@ -156,24 +144,23 @@ static int64_t number(const char *cell) {
 }
 
 /* 120, 7, 3 -> {"rows":120,"bytes":...,"distinct":{"a":7,"b":3}} */
-static char *stats_json(const struct ei_query *q) {
-    const struct ei_prepared *p = &q->prepared;
+static void take_statistics(struct ei_query *q) {
+    struct ei_prepared *p = &q->prepared;
     struct json_object *out = json_object_new_object(), *distinct = json_object_new_object();
-    uint64_t kept = ei_state_kept_bytes((enum ei_table_kind)p->entry->kind, p->entry->stats);
-    if (kept > 0) /* first: EI_STATE_KEPT */
-        json_object_object_add(out, "kept_bytes", json_object_new_uint64(kept));
+    uint64_t kept =
+        ei_state_kept_bytes((enum ei_table_kind)p->definition->kind, p->definition->statistics);
+    if (kept == 0 && ei_table_is_own(p->definition)) /* earlier releases did not count them */
+        kept = p->table_bytes;
     json_object_object_add(out, "rows", json_object_new_int64(number(q->cells[0])));
     json_object_object_add(out, "bytes", json_object_new_uint64(p->table_bytes));
     json_object_object_add(out, "analyzed_ms", json_object_new_int64(ei_unix_ms()));
     json_object_object_add(out, "distinct", distinct);
-    if (ei_catalog_cached(p->entry))
-        json_object_object_add(out, "cached", json_object_new_boolean(true));
     for (size_t i = 0; i < p->analyzed.count && i + 1 < q->cell_count; i++)
         json_object_object_add(distinct, p->analyzed.columns[i].name,
                                json_object_new_int64(number(q->cells[i + 1])));
-    char *text = ei_strdup(json_object_to_json_string_ext(out, JSON_C_TO_STRING_PLAIN));
+    ei_definition_set_statistics(&p->memory, p->definition, kept,
+                                 json_object_to_json_string_ext(out, JSON_C_TO_STRING_PLAIN));
     json_object_put(out);
-    return text;
 }
 
 /* The job's one cell is the query with the values that become columns. */
@@ -205,10 +192,7 @@ static void read_done(struct ei_query *q) {
         (void)ei_fail(&e, EI_INTERNAL, "ANALYZE gave no row");
         ei_query_fail(q, &e);
     } else {
-        char *stats = stats_json(q), *properties = ei_catalog_properties(q->prepared.entry->stats);
-        ei_message_adopt(&q->prepared.entry->stats, stats);
-        ei_catalog_set_properties(q->prepared.entry, properties);
-        free(properties);
+        take_statistics(q);
         ei_change_catalog(q);
     }
 }

@@ -1,5 +1,5 @@
 /* The end of a statement that writes. Its job has listed the files, and the table layer commits
- * them in a work lane. This file gives it the catalog's entry, and acts on the outcome:
+ * them in a work lane. This file acts on the outcome:
  *
  *   committed -> the number of rows        the master is lost -> wait, then commit again
  *   conflict  -> abort, then plan again    any other failure  -> abort */
@@ -8,39 +8,6 @@
 #include "foundation/base/mem.h"
 
 #include <stdlib.h>
-
-/* ---- the catalog's entry; in a work lane ---- */
-
-static int load_pointer(void *data, char **metadata, struct ei_error *e) {
-    struct ei_query *q = data;
-    struct ei_prepared *p = &q->prepared;
-    struct ei_arena arena = {0};
-    const struct ei_prepare_input in = {.arena = &arena, .host = q->host};
-    const struct ei_table_definition *latest;
-    int rc = ei_managed_latest(&in, p->entry->name, &latest, e);
-    if (rc != 0)
-        q->unanswered = e->code;
-    *metadata = latest != NULL ? ei_strdup(latest->source) : NULL;
-    if (latest != NULL && p->write->base != NULL) {
-        p->expected_revision = latest->revision;
-        ei_catalog_inherit(p->entry, latest);
-    }
-    ei_arena_release(&arena);
-    return rc;
-}
-
-static int swap_pointer(void *data, const char *metadata, uint64_t bytes, struct ei_error *e) {
-    struct ei_query *q = data;
-    Eider__V1__CatalogEntry *entry = q->prepared.entry;
-    ei_message_set(&entry->sql, metadata);
-    ei_catalog_know(entry, bytes, ei_catalog_cached(entry));
-    int rc = ei_change_send(q, e);
-    if (rc > 0) {
-        q->unanswered = e->code == EI_NOT_LEADER ? EI_UNREACHABLE : e->code;
-        e->code = EI_OUTCOME_UNKNOWN;
-    }
-    return rc == 0 ? 0 : -1;
-}
 
 /* ---- abort ---- */
 
@@ -89,16 +56,15 @@ static void answer(struct ei_query *q) {
 static void commit_work(struct ei_query *q) {
     struct ei_prepared *p = &q->prepared;
     struct ei_write *w = p->write;
-    if (p->entry != NULL && w->pointer.data == NULL) {
-        w->pointer = (struct ei_table_pointer){load_pointer, swap_pointer, q};
-        w->replaced = ei_strdup(p->old_directory);
-    }
+    struct ei_arena arena = {0};
+    const struct ei_prepare_input in = ei_change_input(q, &arena);
     if (!q->list_read) {
         ei_written_release(&w->files);
         q->list_read =
             ei_output_list(q->host, q->job, q->files, q->file_count, &w->files, &q->error) == 0;
     }
-    q->work_rc = q->list_read ? ei_write_commit(w, &q->error) : -1;
+    q->work_rc = q->list_read ? ei_change_commit(&in, p, &q->unanswered, &q->error) : -1;
+    ei_arena_release(&arena);
 }
 
 static void on_committed(struct ei_query *q) {
@@ -127,6 +93,6 @@ void ei_commit_write(struct ei_query *q) {
     q->state = STATE_CHANGING;
     q->unanswered = EI_OK;
     q->master_changed = false;
-    q->commit_job = q->commits ? q->job : 0;
+    q->prepared.change.job = q->commits ? q->job : 0;
     ei_query_lane(q, commit_work, on_committed);
 }

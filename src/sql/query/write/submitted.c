@@ -17,17 +17,6 @@
 
 /* ---- into the job ---- */
 
-static Eider__V1__CatalogCreate entry_message(const struct ei_prepared *p) {
-    Eider__V1__CatalogCreate m = EIDER__V1__CATALOG_CREATE__INIT;
-    m.entry = p->entry;
-    m.or_replace = p->or_replace;
-    m.if_not_exists = p->if_not_exists;
-    m.expected_revision = p->expected_revision;
-    m.alters = p->alters;
-    m.old_name = p->old_name != NULL ? p->old_name : m.old_name;
-    return m;
-}
-
 static Eider__V1__FileCommit *commit_message(const struct ei_prepared *p) {
     Eider__V1__FileCommit *m = ei_malloc(sizeof *m);
     const struct ei_write *w = p->write;
@@ -40,7 +29,7 @@ static Eider__V1__FileCommit *commit_message(const struct ei_prepared *p) {
     m->overwrite = w->overwrite;
     m->token = ei_strdup(w->token);
     m->staging = ei_strdup(w->staging);
-    ei_message_set(&m->old_directory, p->old_directory);
+    ei_change_save(p, m);
     m->sink = w->remote != NULL ? ei_message_copy(&w->remote->base) : NULL;
     if (ei_is_far(w->staging)) {
         Eider__V1__Asker asker = EIDER__V1__ASKER__INIT;
@@ -48,11 +37,9 @@ static Eider__V1__FileCommit *commit_message(const struct ei_prepared *p) {
         asker.access = w->storage.user.super ? EI_ACCESS_ADMIN : EI_ACCESS_SUBMIT;
         m->asker = ei_message_copy(&asker.base);
     }
-    if (p->entry == NULL)
+    if (p->definition == NULL)
         return m;
     const struct ei_plan_schema *columns = &w->columns;
-    Eider__V1__CatalogCreate table = entry_message(p);
-    m->table = ei_message_copy(&table.base);
     ei_message_set(&m->base_list, w->base);
     m->columns = ei_calloc(columns->count, sizeof *m->columns);
     for (; m->n_columns < columns->count; m->n_columns++) {
@@ -113,7 +100,6 @@ static struct ei_write *write_of(const struct ei_query_host *h, const Eider__V1_
     struct ei_write *w = ei_calloc(1, sizeof *w);
     struct ei_storage storage = ei_host_storage(h);
     w->format = format_of(m);
-    w->own = m->table != NULL;
     w->memo = h->memo;
     w->form = (enum ei_write_form)EI_MIN(m->form, (uint32_t)EI_WRITE_APPEND);
     w->target = ei_strdup(m->target);
@@ -136,18 +122,14 @@ static struct ei_write *write_of(const struct ei_query_host *h, const Eider__V1_
 void ei_commit_restore(const struct ei_query_host *h, const Eider__V1__FileCommit *m,
                        struct ei_prepared *out) {
     *out = (struct ei_prepared){.after = EI_AFTER_WRITE, .write = write_of(h, m)};
-    if (m->old_directory[0] != '\0')
-        out->old_directory = ei_strdup(m->old_directory);
-    if (m->table == NULL || m->table->entry == NULL)
+    ei_change_restore(m, out);
+    if (out->definition == NULL)
         return;
     struct ei_write *w = out->write;
-    out->entry = ei_message_copy(&m->table->entry->base);
-    out->or_replace = m->table->or_replace;
-    out->if_not_exists = m->table->if_not_exists;
-    out->expected_revision = m->table->expected_revision;
+    w->own = ei_table_is_own(out->definition);
     for (size_t i = 0; i < m->n_columns; i++)
         ei_plan_schema_add(&w->columns, m->columns[i]->name, m->columns[i]->type);
     if (m->base_list[0] != '\0')
         w->base = ei_strdup(m->base_list);
-    w->name = ei_strdup(out->entry->name);
+    w->name = ei_strdup(out->definition->key);
 }

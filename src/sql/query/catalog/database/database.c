@@ -149,7 +149,7 @@ static int only_tables(const struct ei_table_catalog *c, struct ei_error *e) {
 static int get_schema(struct ei_table_catalog *c, const char *name,
                       const struct ei_table_definition **out, struct ei_error *e) {
     struct ei_catalog_page all;
-    int rc = ei_table_catalog_list(c, EI_CATALOG_DATABASES, NULL, &all, e);
+    int rc = ei_table_catalog_list(c, (struct ei_catalog_listing){EI_CATALOG_DATABASES}, &all, e);
     for (size_t i = 0; rc == 0 && i < all.count; i++)
         if ((*out == NULL ? strcasecmp : strcmp)(all.items[i]->name.database, name) == 0)
             *out = all.items[i];

@@ -7,11 +7,14 @@
 #include "sql/query/prepare/columns.h"
 #include "sql/query/remote/remote.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
+#define DIRECTORY_NAME_MAX 60
+
 struct loaded {
-    const Eider__V1__CatalogEntry *entry;
+    const void *from; /* an entry, or a definition without columns */
     const struct ei_table_definition *definition;
 };
 
@@ -36,7 +39,9 @@ static const struct ei_prepare_input *input_of(const struct ei_table_catalog *c)
 static char *key_of(struct ei_arena *a, enum ei_catalog_space space, struct ei_table_name name) {
     if (space == EI_CATALOG_DATABASES)
         return ei_arena_printf(a, "%s.", name.database);
-    const char *ending = space == EI_CATALOG_FUNCTIONS ? "()" : "";
+    const char *ending = space == EI_CATALOG_FUNCTIONS     ? "()"
+                         : space == EI_CATALOG_CONNECTIONS ? ":"
+                                                           : "";
     return name.database == NULL || strcasecmp(name.database, "default") == 0
                ? ei_arena_printf(a, "%s%s", name.name, ending)
                : ei_arena_printf(a, "%s.%s%s", name.database, name.name, ending);
@@ -45,7 +50,8 @@ static char *key_of(struct ei_arena *a, enum ei_catalog_space space, struct ei_t
 static bool is_in(enum ei_catalog_space space, const Eider__V1__CatalogEntry *entry) {
     return space == EI_CATALOG_TABLES      ? entry->kind <= EIDER__V1__TABLE_KIND__TABLE_VIEW
            : space == EI_CATALOG_DATABASES ? entry->kind == EIDER__V1__TABLE_KIND__TABLE_DATABASE
-                                           : entry->kind == EIDER__V1__TABLE_KIND__TABLE_FUNCTION;
+           : space == EI_CATALOG_FUNCTIONS ? entry->kind == EIDER__V1__TABLE_KIND__TABLE_FUNCTION
+                                           : entry->kind == EIDER__V1__TABLE_KIND__TABLE_CONNECTION;
 }
 
 /* ---- reading ---- */
@@ -58,26 +64,48 @@ static const struct ei_table_definition *implicit_database(struct ei_arena *a, c
     return d;
 }
 
-static const struct ei_table_definition *
-load(const struct ei_prepare_input *in, const Eider__V1__CatalogEntry *entry, struct ei_error *e) {
-    const unsigned uses = EI_MAY_SELECT | EI_MAY_INSERT;
-    if (entry->kind != EIDER__V1__TABLE_KIND__TABLE_MANAGED || (entry->refused & uses) != uses)
-        return ei_definition_load(in, entry, e);
-    struct ei_table_definition *d = ei_definition_from_entry(in->arena, entry);
-    d->columns = (struct ei_table_columns){0};
+static const struct ei_table_definition *recall(const struct ei_table_catalog *c,
+                                                const void *from) {
+    const struct masters *m = (const struct masters *)(const void *)c;
+    for (size_t i = 0; i < m->loaded.count; i++)
+        if (m->loaded.items[i].from == from)
+            return m->loaded.items[i].definition;
+    return NULL;
+}
+
+static const struct ei_table_definition *remember(struct ei_table_catalog *c, const void *from,
+                                                  const struct ei_table_definition *d) {
+    EI_LIST_ADD(c->arena, &((struct masters *)(void *)c)->loaded, ((struct loaded){from, d}));
     return d;
 }
 
-static const struct ei_table_definition *
-load_once(struct ei_table_catalog *c, const Eider__V1__CatalogEntry *entry, struct ei_error *e) {
-    struct masters *m = (struct masters *)(void *)c;
-    for (size_t i = 0; i < m->loaded.count; i++)
-        if (m->loaded.items[i].entry == entry)
-            return m->loaded.items[i].definition;
-    const struct loaded found = {entry, load(m->in, entry, e)};
-    if (found.definition != NULL)
-        EI_LIST_ADD(c->arena, &m->loaded, found);
-    return found.definition;
+/* Other engines change the columns of an open format, so the stored ones do not count. */
+static const struct ei_table_definition *load(struct ei_table_catalog *c,
+                                              const Eider__V1__CatalogEntry *entry) {
+    const struct ei_table_definition *known = recall(c, entry);
+    if (known != NULL)
+        return known;
+    struct ei_table_definition *d = ei_definition_from_entry(c->arena, entry);
+    if (ei_format_is_open(d->format))
+        d->columns = (struct ei_table_columns){0};
+    return remember(c, entry, d);
+}
+
+static const struct ei_table_definition *describe(struct ei_table_catalog *c,
+                                                  const struct ei_table_definition *d) {
+    const unsigned uses = EI_MAY_SELECT | EI_MAY_INSERT | EI_MAY_CHANGE;
+    bool hidden = (d->refused & uses) == uses;
+    if (!ei_definition_has_snapshots(d) || (!hidden && ei_definition_is_typed(d)))
+        return d;
+    const struct ei_table_definition *known = recall(c, d);
+    if (known != NULL)
+        return known;
+    struct ei_table_definition *made =
+        hidden ? ei_definition_copy(c->arena, d)
+               : ei_definition_load(input_of(c), d, &(struct ei_error){0});
+    if (hidden)
+        made->columns = (struct ei_table_columns){0};
+    return remember(c, d, made != NULL ? made : d);
 }
 
 static int get(struct ei_table_catalog *c, enum ei_catalog_space space, struct ei_table_name name,
@@ -87,8 +115,9 @@ static int get(struct ei_table_catalog *c, enum ei_catalog_space space, struct e
     bool is_default = space == EI_CATALOG_DATABASES && ei_database_is_default(name.database);
     const Eider__V1__CatalogEntry *entry = is_default ? NULL : ei_catalog_find(in->catalog, key);
     if (entry != NULL && is_in(space, entry))
-        return (*out = load_once(c, entry, e)) != NULL ? 0 : -1;
-    if (is_default || (space == EI_CATALOG_DATABASES && ei_catalog_has_prefix(in->catalog, key)))
+        *out = load(c, entry);
+    else if (is_default ||
+             (space == EI_CATALOG_DATABASES && ei_catalog_has_prefix(in->catalog, key)))
         *out = implicit_database(c->arena, name.database);
     return ei_catalog_failure(in->catalog, e);
 }
@@ -115,15 +144,19 @@ struct listing {
     const char *prefix;
     const char *last; /* the key that was seen last */
     struct ei_catalog_page *out;
+    bool everywhere;
 };
 
-static bool add_entry(void *data, const Eider__V1__CatalogEntry *entry) {
+static bool add_entry(void *data, const Eider__V1__CatalogEntry *whole) {
+    Eider__V1__CatalogEntry brief = *whole;
+    const Eider__V1__CatalogEntry *entry = &brief;
+    brief.definition.len = 0;
     struct listing *l = data;
     struct ei_arena *a = l->arena;
     size_t n = strcspn(entry->name, ".");
     bool qualified = entry->name[n] == '.';
     if (l->space != EI_CATALOG_DATABASES) {
-        if (is_in(l->space, entry) && qualified == (l->prefix[0] != '\0'))
+        if (is_in(l->space, entry) && (l->everywhere || qualified == (l->prefix[0] != '\0')))
             EI_LIST_ADD(a, l->out, ei_definition_from_entry(a, entry));
     } else if (qualified && strncasecmp(entry->name, l->last, n + 1) != 0 &&
                strncmp(entry->name, EI_SESSION_TABLE_PREFIX, n + 1) != 0) {
@@ -141,11 +174,12 @@ static int list(struct ei_table_catalog *c, const struct ei_catalog_listing *wan
     struct ei_catalog *entries = input_of(c)->catalog;
     const char *prefix =
         key_of(c->arena, EI_CATALOG_TABLES, (struct ei_table_name){NULL, wanted->database, ""});
-    struct listing l = {c->arena, wanted->space, prefix, wanted->token != NULL ? wanted->token : "",
-                        out};
+    struct listing l = {c->arena, wanted->space,
+                        prefix,   wanted->token != NULL ? wanted->token : "",
+                        out,      wanted->everywhere};
     if (wanted->space == EI_CATALOG_DATABASES && wanted->token == NULL)
         EI_LIST_ADD(c->arena, out, implicit_database(c->arena, "default"));
-    if (ei_catalog_list_page(entries, prefix, l.last, add_entry, &l))
+    if (ei_catalog_list_page(entries, prefix, l.last, wanted->sources, add_entry, &l))
         out->next = l.last;
     return ei_catalog_failure(entries, e);
 }
@@ -158,8 +192,10 @@ static int attached(struct ei_table_catalog *c, const char *name, struct ei_tabl
             *out = m->attached.items[i];
             return 0;
         }
-    const Eider__V1__CatalogEntry *entry =
-        ei_database_is_default(name) ? NULL : ei_connection_find(m->in, name);
+    const struct ei_table_definition *entry =
+        ei_word_in(name, "default main " EI_SESSION_CATALOG " " EI_SESSION_ICEBERG)
+            ? NULL
+            : ei_connection_find(m->in, name);
     if (entry != NULL) {
         *out = ei_catalog_attach(m->in, ei_arena_strdup(c->arena, name), entry->comment);
         EI_LIST_ADD(c->arena, &m->attached, *out);
@@ -187,37 +223,65 @@ static int call(const struct ei_table_catalog *c, const ProtobufCMessage *reques
     return rc != 0 && e->code == EI_NOT_LEADER ? 1 : rc; /* the next one may have the change */
 }
 
-static char *text_of(const char *text) {
-    return (char *)(uintptr_t)(text != NULL ? text : "");
+Eider__V1__CatalogCreate *ei_masters_request(const struct ei_catalog_change *change) {
+    const struct ei_table_definition *d = change->definition;
+    Eider__V1__CatalogCreate *request = ei_malloc(sizeof *request);
+    Eider__V1__CatalogEntry *entry = ei_malloc(sizeof *entry);
+    struct ei_arena names = {0};
+    eider__v1__catalog_create__init(request);
+    eider__v1__catalog_entry__init(entry);
+    ei_message_set(&entry->name, key_of(&names, change->space, change->name));
+    ei_message_set(&entry->sql, d->source);
+    ei_message_set(&entry->comment, ei_definition_stored_comment(d));
+    ei_message_set(&entry->stats, d->statistics);
+    entry->kind = (Eider__V1__TableKind)d->kind;
+    entry->created_ms = d->created_ms;
+    if (!change->keeps_columns)
+        ei_definition_to_entry(d, entry);
+    request->entry = entry;
+    request->or_replace = change->or_replace;
+    request->if_not_exists = change->if_not_exists;
+    request->expected_revision = change->revision;
+    request->alters = change->alters;
+    request->job = change->job;
+    if (change->old_name.name != NULL)
+        ei_message_set(&request->old_name, key_of(&names, change->space, change->old_name));
+    ei_arena_release(&names);
+    return request;
 }
 
 static int put(struct ei_table_catalog *c, const struct ei_catalog_change *change,
                struct ei_error *e) {
-    const struct ei_table_definition *d = change->definition;
-    Eider__V1__CatalogCreate request = EIDER__V1__CATALOG_CREATE__INIT;
-    Eider__V1__CatalogEntry entry = EIDER__V1__CATALOG_ENTRY__INIT;
-    struct ei_buf encoded = {0};
-    if (!change->keeps_columns)
-        ei_definition_encode(d, &encoded);
-    entry.name = key_of(c->arena, change->space, change->name);
-    entry.kind = (Eider__V1__TableKind)d->kind;
-    entry.sql = text_of(d->source);
-    entry.comment = text_of(change->keeps_columns ? ei_definition_stored_comment(d) : d->comment);
-    entry.stats = text_of(d->statistics);
-    entry.created_ms = d->created_ms;
-    entry.definition = (ProtobufCBinaryData){encoded.len, (uint8_t *)encoded.data};
-    request.entry = &entry;
-    request.or_replace = change->or_replace;
-    request.if_not_exists = change->if_not_exists;
-    request.expected_revision = change->revision;
-    request.alters = change->alters;
-    request.job = change->job;
-    request.asker = asker_of(c);
-    if (change->old_name.name != NULL)
-        request.old_name = key_of(c->arena, change->space, change->old_name);
-    int rc = call(c, &request.base, e);
-    ei_buf_release(&encoded);
+    Eider__V1__CatalogCreate *request = ei_masters_request(change);
+    request->asker = asker_of(c);
+    int rc = call(c, &request->base, e);
+    request->asker = NULL;
+    eider__v1__catalog_create__free_unpacked(request, NULL);
     return rc;
+}
+
+/* A managed table lies in TABLES/NAME-TOKEN; the token keeps it from the files of its predecessors.
+ * One with a LOCATION commits there, so that engines that know only the path see the same table. */
+static const char *stage(struct ei_table_catalog *c, struct ei_table_definition *d,
+                         struct ei_error *e) {
+    const struct ei_query_host *h = input_of(c)->host;
+    bool open = ei_format_is_open(d->format);
+    if (ei_managed_format(d->format, e) == NULL)
+        return NULL;
+    d->kind = open && d->location != NULL ? EI_DEFINITION_EXTERNAL : EI_DEFINITION_MANAGED;
+    if (d->kind == EI_DEFINITION_EXTERNAL)
+        return d->source = d->location;
+    bool in_store = !h->tables_shared && ei_agent_has_store(h->agent);
+    char *leaf = ei_arena_strndup(c->arena, d->key, strnlen(d->key, DIRECTORY_NAME_MAX));
+    for (char *p = leaf; *p != '\0'; p++)
+        if (!isalnum((unsigned char)*p))
+            *p = '_';
+    const char *directory =
+        ei_arena_printf(c->arena, "%s/%s-%08x", in_store ? EI_STORE_TABLES : h->tables_dir, leaf,
+                        (unsigned)ei_random_u64());
+    d->location = open ? directory : NULL;
+    d->source = open && strcmp(d->format, "delta") == 0 ? directory : "";
+    return directory;
 }
 
 static int drop(struct ei_table_catalog *c, const struct ei_catalog_change *change,
@@ -241,9 +305,13 @@ struct ei_table_catalog *ei_masters_catalog(const struct ei_prepare_input *in) {
                                                     .commit = put,
                                                     .drop = drop,
                                                     .reload = reload,
+                                                    .stage = stage,
+                                                    .describe = describe,
                                                     .stores = stores,
                                                     .attached = attached};
+    if (in->catalogs != NULL)
+        return in->catalogs;
     struct masters *m = ei_arena_alloc(in->arena, sizeof *m);
-    *m = (struct masters){.base = {&OPS, in->arena, NULL}, .in = in};
+    *m = (struct masters){.base = {&OPS, in->arena, .paths = ei_paths_catalog(in)}, .in = in};
     return &m->base;
 }
