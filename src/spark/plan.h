@@ -204,8 +204,9 @@ struct ei_spark_deed {
     struct ei_spark_sources outdates;  /* the caches of these are computed anew */
     bool follows;                      /* `view` is a text of SQL */
     bool all;
-    const char *rows; /* then the program gets these: Spark SQL; NULL: none */
-    const char *path; /* of a folder that the statements make: those above it are made first */
+    const char *rows;    /* then the program gets these: Spark SQL; NULL: none */
+    bool returns_result; /* instead, it gets the result of the last statement */
+    const char *path;    /* of a folder that the statements make: those above it are made first */
     /* They make a saved model here, which then gets its place at `path`; NULL: they do not. */
     const char *staged;
     bool replaces; /* one that is at `path`; without `staged`, it is removed */

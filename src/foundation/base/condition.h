@@ -123,6 +123,19 @@
     X(COMMIT_CONFLICT, "CONCURRENT_TRANSACTION", "40001", "org.apache.spark.SparkException")       \
     X(BATCH_REPEATED, "BATCH_ALREADY_COMMITTED", "23505", "org.apache.spark.SparkException")       \
     X(NOT_NULL, "NOT_NULL_ASSERT_VIOLATION", "42000", "org.apache.spark.SparkRuntimeException")    \
+    X(CHECK, "DELTA_VIOLATE_CONSTRAINT_WITH_VALUES", "23001",                                      \
+      "org.apache.spark.SparkRuntimeException")                                                    \
+    X(REPLACE_WHERE, "DELTA_REPLACE_WHERE_MISMATCH", "44000", EI_ANALYSIS_CLASS)                   \
+    X(DELTA_MISSING, "DELTA_MISSING_DELTA_TABLE", "42P01", EI_ANALYSIS_CLASS)                      \
+    X(DELTA_UNREADABLE, "DELTA_UNSUPPORTED_FEATURES_FOR_READ", "56038", EI_ANALYSIS_CLASS)         \
+    X(DELTA_UNWRITABLE, "DELTA_UNSUPPORTED_FEATURES_FOR_WRITE", "56038", EI_ANALYSIS_CLASS)        \
+    X(DELTA_FEATURE, "DELTA_UNSUPPORTED_FEATURES_IN_CONFIG", "56038", EI_ANALYSIS_CLASS)           \
+    X(DELTA_APPEND_ONLY, "DELTA_CANNOT_MODIFY_APPEND_ONLY", "42809", EI_ANALYSIS_CLASS)            \
+    X(DELTA_VERSION, "DELTA_VERSION_NOT_FOUND", "22003", EI_ANALYSIS_CLASS)                        \
+    X(DELTA_TOO_EARLY, "DELTA_TIMESTAMP_EARLIER_THAN_COMMIT_RETENTION", "42816",                   \
+      EI_ANALYSIS_CLASS)                                                                           \
+    X(DELTA_TOO_LATE, "DELTA_TIMESTAMP_GREATER_THAN_COMMIT", "42816", EI_ANALYSIS_CLASS)           \
+    X(DELTA_NO_CHANGES, "DELTA_MISSING_CHANGE_DATA", "KD002", EI_ANALYSIS_CLASS)                   \
     X(MERGE_CARDINALITY, "MERGE_CARDINALITY_VIOLATION", "23K01",                                   \
       "org.apache.spark.SparkRuntimeException")                                                    \
     X(IS_DIRECTORY, "FAILED_READ_FILE.IS_DIRECTORY", "KD001", "org.apache.spark.SparkException")   \
@@ -137,6 +150,15 @@
     X(LOOK_AROUND, "UNSUPPORTED_FEATURE.LOOK_AROUND", "0A000", "org.apache.spark.SparkException")  \
     X(RESULT_SIZE, "RESULT_SIZE_LIMIT_EXCEEDED", "54000", "org.apache.spark.SparkException")       \
     X(IN_DOUBT, "STATEMENT_COMPLETION_UNKNOWN", "40003", "org.apache.spark.SparkException")        \
+    /* What an error without a condition of its own reports, by its code. */                       \
+    X(INPUT, "INVALID_INPUT", "22000", "org.apache.spark.SparkException")                          \
+    X(MEMORY, "UNABLE_TO_ACQUIRE_MEMORY", "53200", "org.apache.spark.SparkException")              \
+    X(DISK_FULL, "DISK_FULL", "53100", "org.apache.spark.SparkException")                          \
+    X(IO, "IO_ERROR", "58030", "org.apache.spark.SparkException")                                  \
+    X(LIMIT_REACHED, "LIMIT_EXCEEDED", "54000", "org.apache.spark.SparkException")                 \
+    X(UNREACHABLE, "CONNECTION_FAILURE", "08006", "org.apache.spark.SparkException")               \
+    X(TIMEOUT, "TIMEOUT_EXPIRED", "HYT00", "org.apache.spark.SparkException")                      \
+    X(LOST, "EXECUTOR_LOST", "58000", "org.apache.spark.SparkException")                           \
     /* Who calls may not: gRPC's own codes, and a plain sentence. */                               \
     X(TICKET, "", "", "")                                                                          \
     X(ROLE, "", "", "")

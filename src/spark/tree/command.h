@@ -20,7 +20,9 @@ enum ei_command_kind {
     EI_COMMAND_UPDATE,
     EI_COMMAND_DELETE,
     EI_COMMAND_MERGE,
-    EI_COMMAND_TRUNCATE, /* also ALTER TABLE ... DROP PARTITION */
+    EI_COMMAND_TRUNCATE,     /* also ALTER TABLE ... DROP PARTITION */
+    EI_COMMAND_CALL,         /* the procedure `key` with `assignments`, on the rows of `value` */
+    EI_COMMAND_CHANGE_TABLE, /* `changes` */
     EI_COMMAND_ADD_COLUMNS,
     EI_COMMAND_DROP_COLUMNS,
     EI_COMMAND_RENAME_COLUMN, /* columns[0] becomes `other` */
@@ -67,10 +69,11 @@ struct ei_column_definition { /* also a function's parameter, and a variable */
     bool nullable;           /* ALTER COLUMN ... DROP NOT NULL */
     bool first;
     const char *after;
-    uint32_t id;             /* of a column that the catalog has */
-    const char *native_type; /* DuckDB's, if Spark did not declare the column */
-    bool native_default;     /* default_sql is in Eider's SQL, not in Spark's */
-    const char *metadata;    /* JSON, without what the other fields say; or NULL */
+    struct ei_strings parent; /* ALTER TABLE: the path of the struct that has this field */
+    uint32_t id;              /* of a column that the catalog has */
+    const char *native_type;  /* DuckDB's, if Spark did not declare the column */
+    bool native_default;      /* default_sql is in Eider's SQL, not in Spark's */
+    const char *metadata;     /* JSON, without what the other fields say; or NULL */
 };
 struct ei_column_definitions {
     struct ei_column_definition *items;
@@ -106,7 +109,9 @@ struct ei_spark_command {
     const char *key, *pattern, *comment, *format, *location;
     struct ei_options options, properties;
     struct ei_column_definitions columns;
-    struct ei_strings partition_by;
+    struct ei_strings partition_by, cluster_by;
+    struct ei_metadata_changes changes; /* partition transforms, constraints and sort orders */
+    bool evolves;                       /* WITH SCHEMA EVOLUTION */
     struct ei_assignments partition, assignments;
     const char *alias;           /* of the table that UPDATE, DELETE or MERGE changes */
     const struct ei_expr *value; /* WHERE, ON or REPLACE WHERE; what a function returns */

@@ -44,8 +44,8 @@ duck_lib = static_library('ei_duck',
   # gcc's -O2 leaves loops of unknown length scalar: unpacking columns takes three times as long.
   c_args: cc.get_supported_arguments('-fvect-cost-model=dynamic', '-funswitch-loops'),
   include_directories: [inc, duckdb_inc],
-  dependencies: [base_dep, wire_dep, exchange_dep, arrow_dep, text_dep, runtime_dep, os_dep, dl_dep, thread_dep,
+  dependencies: [base_dep, wire_dep, exchange_dep, arrow_dep, text_dep, schema_dep, os_dep, dl_dep, thread_dep,
     zlib_dep, zstd_dep, bz2_dep, crypto_dep, pcre2_dep, cc.find_library('m')])
 duck_dep = declare_dependency(link_with: duck_lib, include_directories: [inc, duckdb_inc],
-  dependencies: [base_dep, wire_dep, exchange_dep, arrow_dep, text_dep, runtime_dep, os_dep, dl_dep, thread_dep,
+  dependencies: [base_dep, wire_dep, exchange_dep, arrow_dep, text_dep, schema_dep, os_dep, dl_dep, thread_dep,
     zlib_dep, zstd_dep, bz2_dep, crypto_dep, pcre2_dep, cc.find_library('m')])

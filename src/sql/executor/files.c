@@ -6,6 +6,7 @@
 #include "sql/duck/errors.h"
 #include "sql/duck/exchange/sink.h"
 #include "sql/executor/internal.h"
+#include "sql/executor/parts.h"
 #include "foundation/os/os.h"
 #include "storage/source/remote/remote.h"
 
@@ -124,6 +125,10 @@ static int sync_file(const char *path, bool alone, uint64_t *bytes, struct ei_er
     return rc;
 }
 
+static bool flushes_alone(const struct listing *l) {
+    return !l->passing && (l->disk < 0 || l->files < ALONE_MAX);
+}
+
 static int list_file(struct listing *l, const char *base, const char *relative,
                      struct ei_error *e) {
     uint64_t bytes = 0;
@@ -132,7 +137,7 @@ static int list_file(struct listing *l, const char *base, const char *relative,
         l->files >= FILES_MAX
             ? ei_fail(e, EI_LIMIT, "one task wrote more than %u files: partition by fewer values",
                       FILES_MAX)
-            : sync_file(path, !l->passing && (l->disk < 0 || l->files < ALONE_MAX), &bytes, e);
+            : sync_file(path, flushes_alone(l), &bytes, e);
     free(path);
     if (rc != 0)
         return -1;
@@ -193,11 +198,38 @@ static int list_tree(struct listing *l, const char *base, const char *relative, 
     return rc;
 }
 
+struct part_listing {
+    struct listing *l;
+    const char *name, *path; /* of the attempt's directory */
+};
+
+static int list_part(void *data, const char *name, uint64_t rows,
+                     const Eider__V1__WrittenFile *details, struct ei_error *e) {
+    const struct part_listing *p = data;
+    struct listing *l = p->l;
+    uint64_t bytes = 0;
+    char *path = name != NULL ? ei_path_join(p->path, name) : NULL;
+    int rc = path != NULL ? sync_file(path, flushes_alone(l), &bytes, e) : 0;
+    uint8_t *packed = ei_malloc(eider__v1__written_file__get_packed_size(details) + 1);
+    size_t len = eider__v1__written_file__pack(details, packed);
+    ei_buf_printf(&l->values, "%s('%s/%s', %" PRIu64 "::UBIGINT, %" PRIu64 "::UBIGINT, unhex('",
+                  l->files == 0 ? "" : ", ", p->name, name != NULL ? name : "", bytes, rows);
+    for (size_t i = 0; i < 2 * len; i++)
+        ei_buf_putc(&l->values, "0123456789abcdef"[packed[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15]);
+    ei_buf_puts(&l->values, "'))");
+    l->files++;
+    l->bytes += bytes;
+    l->rows += details->kind == EIDER__V1__FILE_PART_KIND__FILE_PART_DATA ? rows : 0;
+    free(packed);
+    free(path);
+    return rc;
+}
+
 static int list_all(struct listing *l, const Eider__V1__FileOutput *f, const char *name,
                     struct ei_error *e) {
-    if (!f->tree)
+    if (!f->tree && f->n_parts == 0)
         return list_file(l, f->directory, name, e);
-    if (list_tree(l, f->directory, name, 0, e) != 0)
+    if (f->tree && list_tree(l, f->directory, name, 0, e) != 0)
         return -1;
     return l->disk >= 0 && l->files > ALONE_MAX && syncfs(l->disk) != 0
                ? ei_fail_errno(e, EI_IO, errno, "cannot write the files in %s", f->directory)
@@ -231,11 +263,14 @@ static int write_list(struct run *r, duckdb_connection c, const struct listing *
                                 .id = {m->id->job, m->id->stage, m->id->task, m->id->attempt},
                                 .partitions = 1,
                                 .keep_order = true};
+    const char *details = m->spec->files->n_parts > 0 ? ", details" : "";
     char *sql =
         l->files == 0
-            ? ei_strdup("SELECT ''::VARCHAR AS path, 0::UBIGINT AS bytes, 0::UBIGINT AS rows "
-                        "WHERE false")
-            : ei_asprintf("SELECT * FROM (VALUES %s) AS files(path, bytes, rows)", l->values.data);
+            ? ei_asprintf("SELECT ''::VARCHAR AS path, 0::UBIGINT AS bytes, 0::UBIGINT AS rows%s "
+                          "FROM (SELECT ''::BLOB AS details) WHERE false",
+                          details)
+            : ei_asprintf("SELECT * FROM (VALUES %s) AS files(path, bytes, rows%s)", l->values.data,
+                          details);
     int rc = ei_duck_write_exchange(c, sql, &o, &result, e);
     free(sql);
     ei_sink_result_release(&result);
@@ -295,13 +330,15 @@ int ei_task_write_files(struct run *r, duckdb_connection c, const char *select,
     f->directory = passing ? m->local_output : f->directory;
     if ((passing ? ei_mkdirs(f->directory, 0700, e) : check_directory(f->directory, e)) != 0)
         return -1;
-    bool many = f->tree || f->max_file_rows > 0;
+    bool many = f->tree || f->max_file_rows > 0 || f->n_parts > 0;
     struct listing l = {.disk = many && !passing ? open_disk(f->directory) : -1,
                         .passing = passing};
     char *name = ei_asprintf("%" PRIu64 "-%u-%u-%u.tmp", m->id->job, m->id->stage, m->id->task,
                              m->id->attempt);
     char *path = ei_path_join(f->directory, name);
-    int rc = copy_rows(c, f, select, path, &l.rows, e);
+    const struct ei_parts_task parts = {m,    c,         select,
+                                        path, list_part, &(struct part_listing){&l, name, path}};
+    int rc = f->n_parts > 0 ? ei_parts_write(&parts, e) : copy_rows(c, f, select, path, &l.rows, e);
     if (rc == 0)
         rc = list_all(&l, f, name, e);
     if (rc == 0)

@@ -4,6 +4,7 @@
 #define EIDER_QUERY_HOST_H
 
 #include "foundation/rpc/rpc.h"
+#include "storage/schema/change.h"
 
 #include <uv.h>
 
@@ -17,6 +18,7 @@ struct ei_query_host_options {
     const char *pki_dir;    /* no statement may look into it; or NULL */
     uint64_t incarnation;   /* the masters know each job by this and a number, which is counted */
     uint64_t *sequence;     /* here, also by others who submit jobs */
+    ei_translator *translate;
 };
 /* All that is pointed to outlives the host. */
 int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_options *o,

@@ -58,6 +58,7 @@ struct ei_query_host { /* host.h */
     struct ei_memo *memo; /* what DuckDB made of texts, what was found out about files */
     struct ei_functions *functions;
     struct ei_syntax *syntax;
+    ei_translator *translate;
     struct ei_long *long_ones;
     struct ei_test_sizes test;
     struct ei_graves *graves;

@@ -125,6 +125,7 @@ struct ei_answer {    /* what is known of it by now */
     uint64_t rows;
     bool writes; /* the one row says how many were written: */
     uint64_t written;
+    const struct ei_table_rows *result; /* of a commit to a Delta or Iceberg table; or NULL */
     char *const *warnings;
     size_t warning_count;
     const Eider__V1__JobSpec *plan;         /* of `only_plan`, or NULL */

@@ -63,6 +63,12 @@ struct ei_statement *ei_statement_clone(struct ei_arena *a, const struct ei_stat
                                   &s->merge.source,
                                   &s->merge.source_alias,
                                   &s->merge.on,
+                                  &s->commit.branch,
+                                  &s->commit.application,
+                                  &s->commit.where,
+                                  &s->commit.condition,
+                                  &s->commit.save_mode,
+                                  &s->call.procedure,
                                   &s->connection.url,
                                   &s->connection.password,
                                   &s->grant.object_kind,
@@ -78,6 +84,10 @@ struct ei_statement *ei_statement_clone(struct ei_arena *a, const struct ei_stat
     s->definition = *ei_definition_copy(a, &from->definition);
     s->alter.column = ei_table_column_copy(a, from->alter.column);
     s->alter.to = ei_table_name_copy(a, from->alter.to);
+    s->commit.changes = ei_metadata_changes_copy(a, from->commit.changes);
+    s->commit.options = ei_options_copy(a, from->commit.options);
+    s->commit.settings = ei_options_copy(a, from->commit.settings);
+    s->call.arguments = ei_arguments_copy(a, from->call.arguments);
     s->stream.options = ei_options_copy(a, from->stream.options);
     if (from->stream.write != NULL)
         s->stream.write = ei_statement_clone(a, from->stream.write);

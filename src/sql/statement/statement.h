@@ -7,6 +7,7 @@
 
 #include "foundation/base/error.h"
 #include "sql/statement/definition.h"
+#include "storage/schema/change.h"
 
 /* X(kind, its words), and the fields that it uses. */
 #define EI_STATEMENT_KINDS(X)                                                                      \
@@ -24,6 +25,7 @@
     X(UPDATE, "UPDATE")                         /* table, merge */                                 \
     X(DELETE, "DELETE FROM")                    /* table, merge */                                 \
     X(MERGE, "MERGE INTO")                      /* table, merge */                                 \
+    X(CALL, "CALL")                             /* table, call */                                  \
     X(ANALYZE, "ANALYZE")                       /* table */                                        \
     X(CACHE, "CACHE TABLE")                     /* table */                                        \
     X(UNCACHE, "UNCACHE TABLE")                 /* table */                                        \
@@ -56,8 +58,12 @@ enum ei_statement_kind {
 };
 
 struct ei_statement_insert {
-    /* Only the tables of a connection take the last two. */
-    enum { EI_INSERT_APPEND, EI_INSERT_OVERWRITE, EI_INSERT_UPSERT } mode;
+    enum {
+        EI_INSERT_APPEND,
+        EI_INSERT_OVERWRITE,
+        EI_INSERT_UPSERT,               /* into the table of a connection */
+        EI_INSERT_OVERWRITE_PARTITIONS, /* those that get rows */
+    } mode;
     bool by_name;              /* the query's names say which columns it fills */
     struct ei_strings columns; /* or these do; none: all, in their order */
     bool only_defaults;        /* DEFAULT VALUES: the query's rows fill no column */
@@ -117,10 +123,23 @@ struct ei_statement_alter {
         EI_ALTER_COLUMN_TYPE,   /* the statement's value is that of USING */
         EI_ALTER_COLUMN_DEFAULT,
         EI_ALTER_COLUMN_NOT_NULL,
+        EI_ALTER_CHANGES, /* those of the statement's `commit` */
     } action;
     struct ei_table_column column;
     bool optional; /* the column's IF EXISTS or IF NOT EXISTS */
     struct ei_table_name to;
+};
+
+/* What any statement that commits to a Delta or Iceberg table may have. */
+struct ei_statement_commit {
+    struct ei_metadata_changes changes;  /* a new table starts with nothing */
+    struct ei_options options, settings; /* of the writer, and of a Spark session */
+    const char *branch;
+    const char *application; /* with `version`: the table takes each version of it once */
+    int64_t version;
+    bool replaces_schema; /* an overwrite starts without columns and partitioning */
+    const char *where;    /* over the table's columns: what an overwrite or a procedure is for */
+    const char *condition, *save_mode; /* for the table's history */
 };
 
 enum ei_alter_stream {
@@ -146,6 +165,11 @@ struct ei_statement {
     struct ei_statement_copy copy;
     struct ei_statement_merge merge;
     struct ei_statement_alter alter;
+    struct ei_statement_commit commit;
+    struct {
+        const char *procedure;
+        struct ei_arguments arguments;
+    } call;
     struct {
         const char *url, *password;
     } connection;

@@ -4,6 +4,7 @@ foreach folder, names : {
   'directory': ['batch', 'claim', 'directory', 'local', 'marker_commit', 'model', 'names', 'partitions', 'staging', 'uri'],
   'manifest': ['commit', 'expire', 'format', 'manifest'],
   'remote': ['remote'],
+  'transaction': ['commit', 'conflict', 'output'],
 }
   foreach name : names
     table_sources += files(folder / name + '.c')

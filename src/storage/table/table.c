@@ -1,5 +1,5 @@
 /* Passes each call to the table's format. */
-#include "storage/table/write.h"
+#include "storage/table/transaction/internal.h"
 
 #include "foundation/base/list.h"
 #include "foundation/base/mem.h"
@@ -122,8 +122,10 @@ int ei_written_add(struct ei_written_list *l, char *path, uint64_t bytes, uint64
 }
 
 void ei_written_release(struct ei_written_list *l) {
-    for (size_t i = 0; i < l->count; i++)
+    for (size_t i = 0; i < l->count; i++) {
         free(l->items[i].path);
+        eider__v1__written_file__free_unpacked(l->items[i].details, NULL);
+    }
     free(l->items);
     *l = (struct ei_written_list){0};
 }
@@ -135,7 +137,7 @@ void ei_write_act_as(struct ei_write *w, const struct ei_storage *storage) {
 
 int ei_write_begin(struct ei_write *w, struct ei_error *e) {
     w->token = ei_asprintf("%016" PRIx64, ei_random_u64());
-    return w->format->begin(w, e);
+    return (w->transaction != NULL ? ei_transaction_stage : w->format->begin)(w, e);
 }
 
 int ei_table_drop(const struct ei_storage *s, const char *directory, struct ei_error *e) {
@@ -147,7 +149,7 @@ int ei_table_drop(const struct ei_storage *s, const char *directory, struct ei_e
 
 int ei_write_commit(struct ei_write *w, struct ei_error *e) {
     struct ei_error left;
-    if (w->format->commit(w, e) != 0)
+    if ((w->transaction != NULL ? ei_transaction_commit : w->format->commit)(w, e) != 0)
         return -1;
     w->committed = true;
     if ((w->replaced != NULL && ei_table_drop(&w->storage, w->replaced, &left) != 0) ||
@@ -157,13 +159,16 @@ int ei_write_commit(struct ei_write *w, struct ei_error *e) {
 }
 
 void ei_write_abort(struct ei_write *w) {
-    if (w != NULL && w->staging != NULL && w->format->abort != NULL)
+    if (w != NULL && w->transaction != NULL)
+        ei_transaction_abort(w);
+    else if (w != NULL && w->staging != NULL && w->format->abort != NULL)
         w->format->abort(w);
 }
 
 void ei_write_destroy(struct ei_write *w) {
     if (w == NULL)
         return;
+    ei_transaction_destroy(w->transaction);
     char *texts[] = {w->target, w->extension, w->options,  w->partition_keys, w->user,
                      w->name,   w->base,      w->replaced, w->token,          w->staging,
                      w->note,   w->claim,     w->warning,  w->superseded};

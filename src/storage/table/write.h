@@ -6,6 +6,7 @@
 #include "storage/table/table.h"
 
 struct ei_sink_plan;
+struct ei_transaction;
 
 enum ei_write_form {                     /* stored in jobs: FileCommit.form */
                      EI_WRITE_FILE,      /* one file */
@@ -17,6 +18,7 @@ struct ei_written { /* one file of a task */
     char *path;     /* below `staging`; once it is placed, below the target */
     uint64_t bytes, rows;
     uint32_t task;
+    Eider__V1__WrittenFile *details; /* for a transaction; else NULL */
 };
 struct ei_written_list {
     struct ei_written *items;
@@ -92,6 +94,8 @@ struct ei_write {
     struct ei_map removed;                /* the names of the files that it takes out */
     bool compacts;                        /* its files have exactly their rows */
     struct ei_table_pointer pointer;      /* for the commit; zero: no catalog names the table */
+
+    struct ei_transaction *transaction; /* if the format has a writer: see transaction.h */
 
     /* A remote system. */
     struct ei_sink_plan *sink; /* borrowed for begin */

@@ -45,7 +45,7 @@ size_t ei_feature_search(const double *values, size_t count, double x) {
 }
 
 /* The slot that has the term, or the empty one where it belongs. */
-static size_t slot_of(const struct ei_terms *t, struct ei_datum term) {
+static size_t slot_of(const struct ei_term_index *t, struct ei_datum term) {
     bool text = term.kind == EI_DATUM_TEXT;
     size_t at =
         (text ? ei_hash_bytes(term.text, term.count) : ei_mix64((uint64_t)term.integer)) & t->mask;
@@ -61,9 +61,9 @@ static size_t slot_of(const struct ei_terms *t, struct ei_datum term) {
     return at;
 }
 
-struct ei_terms *ei_terms_of(struct ei_arena *a, struct ei_datum list) {
-    struct ei_terms *t = ei_arena_alloc(a, sizeof *t);
-    *t = (struct ei_terms){.list = list};
+struct ei_term_index *ei_terms_of(struct ei_arena *a, struct ei_datum list) {
+    struct ei_term_index *t = ei_arena_alloc(a, sizeof *t);
+    *t = (struct ei_term_index){.list = list};
     while (t->mask < 2 * ei_datum_length(list))
         t->mask = 2 * t->mask + 1;
     t->slots = ei_arena_calloc(a, t->mask + 1, sizeof *t->slots);
@@ -72,7 +72,7 @@ struct ei_terms *ei_terms_of(struct ei_arena *a, struct ei_datum list) {
     return t;
 }
 
-size_t ei_terms_find(const struct ei_terms *t, struct ei_datum term) {
+size_t ei_terms_find(const struct ei_term_index *t, struct ei_datum term) {
     return (size_t)t->slots[slot_of(t, term)] - 1;
 }
 

@@ -23,13 +23,13 @@ int ei_feature_vector(struct ei_ml_call *call);
 size_t ei_feature_search(const double *values, size_t count, double x);
 
 /* Finds strings or numbers in a list. */
-struct ei_terms {
+struct ei_term_index {
     struct ei_datum list;
     uint32_t *slots;
     size_t mask;
 };
-struct ei_terms *ei_terms_of(struct ei_arena *a, struct ei_datum list);
-size_t ei_terms_find(const struct ei_terms *t, struct ei_datum term); /* or SIZE_MAX */
+struct ei_term_index *ei_terms_of(struct ei_arena *a, struct ei_datum list);
+size_t ei_terms_find(const struct ei_term_index *t, struct ei_datum term); /* or SIZE_MAX */
 
 /* ---- in plans ---- */
 

@@ -449,7 +449,7 @@ static const struct ei_rel *rewrite_names(struct ei_ml *m, const struct ei_rel *
 }
 
 static const struct ei_rel *prune(struct ei_ml *m, const struct ei_rel *rel) {
-    const struct ei_terms *names = ei_terms_of(m->a, ei_ml_get(m, "columnsToPrune"));
+    const struct ei_term_index *names = ei_terms_of(m->a, ei_ml_get(m, "columnsToPrune"));
     struct ei_rel *project = ei_project_new(m->c, rel);
     for (size_t i = 0; i < rel->columns.count; i++)
         if (ei_terms_find(names, ei_datum_text(rel->columns.items[i].name)) == SIZE_MAX)

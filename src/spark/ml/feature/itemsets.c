@@ -9,7 +9,7 @@
 /* A transaction as a vector with a 1 for each of the frequent items, which are the parameters. */
 static int number_items(struct ei_ml_call *call, struct ei_datum *out) {
     const struct ei_datum items = call->args[0];
-    const struct ei_terms *own = ei_terms_of(call->arena, items);
+    const struct ei_term_index *own = ei_terms_of(call->arena, items);
     struct ei_entry *entries =
         ei_arena_calloc(call->arena, ei_datum_length(items) + 1, sizeof *entries);
     size_t count = 0;
@@ -57,7 +57,7 @@ static int count_sets(struct ei_ml_pass *p, struct ei_datum *out) {
 /* The consequents of the rules that apply, as text. A rule is (antecedent, consequent, its text).
  */
 static int predict(struct ei_ml_call *call, struct ei_datum *out) {
-    const struct ei_terms *own = ei_terms_of(call->arena, call->args[0]);
+    const struct ei_term_index *own = ei_terms_of(call->arena, call->args[0]);
     *out = ei_datum_list(call->arena, NULL, 0);
     for (size_t i = 0; i < ei_datum_length(call->parameters); i++) {
         const struct ei_datum rule = ei_item(call->parameters, i), antecedent = ei_item(rule, 0);
@@ -165,7 +165,7 @@ static struct ei_datum rules_of(struct ei_ml *m) {
         ei_datum_append(m->a, &keys,
                         key_of(m, ei_item(sets.items[i], 0), 0,
                                ei_datum_length(ei_item(sets.items[i], 0)), SIZE_MAX));
-    const struct ei_terms *known = ei_terms_of(m->a, keys);
+    const struct ei_term_index *known = ei_terms_of(m->a, keys);
     for (size_t i = 0; i < keys.count; i++) {
         const struct ei_datum set = ei_item(sets.items[i], 0);
         double count = ei_number(ei_item(sets.items[i], 1));

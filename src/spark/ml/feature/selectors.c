@@ -69,7 +69,7 @@ static const struct ei_rel *run_slicer(struct ei_ml *m, const struct ei_rel *inp
         indices[given.count + i] = (double)j;
     }
     const struct ei_datum chosen = ei_datum_integers(indices, count);
-    const struct ei_terms *places = ei_terms_of(m->a, chosen);
+    const struct ei_term_index *places = ei_terms_of(m->a, chosen);
     for (size_t i = 0; i < count; i++)
         valid &= ei_terms_find(places, ei_item(chosen, i)) == i;
     if (valid)

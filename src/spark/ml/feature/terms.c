@@ -100,7 +100,7 @@ static const struct ei_rel *add_counts(struct ei_ml *m, const struct ei_rel *inp
 static const struct ei_rel *add_hashed(struct ei_ml *m, const struct ei_rel *input) {
     struct ei_compiler *c = m->c;
     const struct ei_datum names = ei_ml_param(m, "inputCols");
-    const struct ei_terms *categorical = ei_terms_of(m->a, ei_ml_param(m, "categoricalCols"));
+    const struct ei_term_index *categorical = ei_terms_of(m->a, ei_ml_param(m, "categoricalCols"));
     struct ei_exprs args = {0};
     if (ei_datum_length(names) == 0)
         return ei_unsupported(c, "FeatureHasher needs inputCols");

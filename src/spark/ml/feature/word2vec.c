@@ -53,7 +53,7 @@ static void learn_pair(struct network *n, size_t word, size_t context, double ra
 }
 
 static void train(struct ei_ml *m, struct network *n, struct ei_datum sentences,
-                  const struct ei_terms *known, double total) {
+                  const struct ei_term_index *known, double total) {
     size_t window = ei_ml_count(m, "windowSize"), rounds = ei_ml_count(m, "maxIter");
     size_t longest = EI_MIN(ei_ml_count(m, "maxSentenceLength"), (size_t)total), seen = 0;
     size_t *words = ei_arena_calloc(m->a, longest + 1, sizeof *words);

@@ -38,7 +38,7 @@ static int ranking_score(struct ei_ml_call *call, struct ei_datum *out) {
     double hits = 0, precisions = 0, gain = 0, best_gain = 0;
     if (ranking.kind == EI_DATUM_NULL || labels.kind == EI_DATUM_NULL)
         return ei_ml_call_fail(call, "Labels and predictions MUST NOT be Null");
-    const struct ei_terms *set = ei_terms_of(call->arena, labels);
+    const struct ei_term_index *set = ei_terms_of(call->arena, labels);
     for (size_t i = 0; i < ei_datum_length(labels); i++)
         relevant += ei_terms_find(set, ei_item(labels, i)) == i;
     for (size_t i = 0; i < EI_MIN(ei_datum_length(ranking), k); i++)

@@ -2,6 +2,7 @@
 
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
+#include "storage/schema/keys.h"
 #include "sql/duck/scalar.h"
 #include "sql/duck/types.h"
 #include "sql/duck/vectors.h"
@@ -316,6 +317,8 @@ int ei_duck_register_natives(duckdb_connection c, struct ei_error *e) {
     int rc = register_all(c, EI_NATIVES_DIGEST, e);
     if (rc == 0)
         rc = register_all(c, EI_NATIVES_REGEX, e);
+    if (rc == 0)
+        rc = register_all(c, EI_NATIVES_KEYS, e);
     for (const struct ei_native *const *list = EI_NATIVES; *list != NULL && rc == 0; list++)
         rc = register_all(c, *list, e);
     return rc;

@@ -11,6 +11,7 @@
 struct ei_file_system {
     int (*stage)(struct ei_write *w, struct ei_error *e);
     int (*place)(struct ei_write *w, struct ei_error *e);
+    int (*move)(const struct ei_write *w, struct ei_options moves, struct ei_error *e);
     bool renames; /* directories, atomically */
 };
 extern const struct ei_file_system ei_local_disk, ei_own_store, ei_object_store;

@@ -364,4 +364,28 @@ static int place(struct ei_write *w, struct ei_error *e) {
     return rc;
 }
 
-const struct ei_file_system ei_local_disk = {stage, place, .renames = true};
+static int move(const struct ei_write *w, struct ei_options moves, struct ei_error *e) {
+    struct ei_map folders = {0};
+    int rc = 0;
+    ei_rights_take(&w->storage.rights);
+    for (size_t i = 0; rc == 0 && i < moves.count; i++) {
+        char *from = ei_path_join(w->staging, moves.items[i].key);
+        char *to = ei_path_join(w->target, moves.items[i].value);
+        if ((rc = make_folders(w, w->target, moves.items[i].value, e)) == 0 &&
+            ei_rename_new(from, to) != 0)
+            rc = fail_move(w, from, e);
+        for (char *slash; (slash = strrchr(to + strlen(w->target), '/')) != NULL;) {
+            *slash = '\0';
+            (void)ei_map_put(&folders, to, &folders);
+        }
+        free(from);
+        free(to);
+    }
+    for (size_t i = 0; rc == 0 && i < folders.count; i++)
+        (void)sync_directory(folders.entries[i].name);
+    ei_rights_return(&w->storage.rights);
+    ei_map_release(&folders);
+    return rc;
+}
+
+const struct ei_file_system ei_local_disk = {stage, place, move, .renames = true};

@@ -151,6 +151,13 @@ static int place_files(const struct committing *x, struct ei_error *e) {
     return p.failed ? ei_error_copy(e, &p.error) : 0;
 }
 
+int ei_foreign_move_files(struct ei_far *f, const struct ei_foreign_commit *c, struct ei_error *e) {
+    struct committing x = {c};
+    bool moved = ei_foreign_enter(f, c->target, &x.at, e) == 0 &&
+                 ei_foreign_enter(f, c->staging, &x.staging, e) == 0 && place_files(&x, e) == 0;
+    return ei_foreign_leave(&x.at, ei_foreign_leave(&x.staging, moved ? 0 : -1));
+}
+
 /* ---- what is in the directory ---- */
 
 static int keep_item(void *items, struct json_object *item, struct ei_error *e) {

@@ -35,5 +35,7 @@ int ei_foreign_commit_directory(struct ei_far *f, const struct ei_foreign_commit
                                 struct ei_error *warning, struct ei_error *e);
 /* The target is to be the one file; its `name` is not used. */
 int ei_foreign_commit_file(struct ei_far *f, const struct ei_foreign_commit *c, struct ei_error *e);
+/* Only moves the files, for a table whose log says which of them count. */
+int ei_foreign_move_files(struct ei_far *f, const struct ei_foreign_commit *c, struct ei_error *e);
 
 #endif

@@ -49,6 +49,10 @@ int ei_staging_place(struct ei_write *w, struct ei_error *e) {
     return ei_claim_explain(w, e);
 }
 
+int ei_staging_move(const struct ei_write *w, struct ei_options moves, struct ei_error *e) {
+    return moves.count > 0 ? file_system(w)->move(w, moves, e) : 0;
+}
+
 void ei_staging_remove(struct ei_write *w) {
     struct ei_error e;
     int rc;

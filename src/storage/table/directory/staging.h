@@ -12,6 +12,9 @@ int ei_staging_begin(struct ei_write *w, struct ei_error *e);
 int ei_staging_seal(struct ei_write *w, struct ei_error *e);
 /* Moves the files to the target. */
 int ei_staging_place(struct ei_write *w, struct ei_error *e);
+/* Instead: moves each key, below `staging`, to its value, below the target. No reader may list it.
+ */
+int ei_staging_move(const struct ei_write *w, struct ei_options moves, struct ei_error *e);
 /* Keeps others from going on with the commit, so that it can be undone. False: one has taken it. */
 bool ei_staging_give_up(const struct ei_write *w);
 /* Unless w->settled. Killed attempts may still write into it. */

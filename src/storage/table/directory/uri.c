@@ -63,7 +63,8 @@ static int make_staging(const struct ei_write *w, struct ei_error *e) {
 
 static int stage(struct ei_write *w, struct ei_error *e) {
     struct ei_far *f = take_hers(w);
-    if (ei_agent_give(f, w->own ? 0 : check_target(f, w, e)) != 0)
+    bool trusted = w->own || (w->transaction != NULL && !ei_is_store_uri(w->target));
+    if (ei_agent_give(f, trusted ? 0 : check_target(f, w, e)) != 0)
         return -1;
     if (ei_is_store_uri(w->target)) {
         w->staging = ei_path_join(EI_STORE_WRITES, w->token);
@@ -226,5 +227,36 @@ static int place_with_markers(struct ei_write *w, struct ei_error *e) {
     return ei_agent_give(f, rc);
 }
 
-const struct ei_file_system ei_own_store = {stage, place_in_store, .renames = true};
-const struct ei_file_system ei_object_store = {stage, place_with_markers};
+static int move_in_store(const struct ei_write *w, struct ei_options moves, struct ei_error *e) {
+    struct ei_far *f = take_hers(w);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < moves.count; i++) {
+        char *from = ei_path_join(w->staging, moves.items[i].key);
+        char *to = ei_path_join(w->target, moves.items[i].value);
+        if ((rc = make_folders(f, to, strlen(w->target), e)) == 0)
+            rc = ei_far_move(f, from, to, EI_NAME_AGAIN, e);
+        free(from);
+        free(to);
+    }
+    return ei_agent_give(f, ei_far_flush(f, rc, e));
+}
+
+/* The moves are in the order of w->files, which has their sizes. */
+static int move_objects(const struct ei_write *w, struct ei_options moves, struct ei_error *e) {
+    struct ei_commit_file *files = ei_calloc(moves.count, sizeof *files);
+    struct ei_foreign_commit c = {w->target, w->staging, w->token, .files = files};
+    for (size_t i = 0; i < w->files.count && c.count < moves.count; i++)
+        if (strcmp(w->files.items[i].path, moves.items[c.count].key) == 0) {
+            files[c.count] = (struct ei_commit_file){w->files.items[i].path,
+                                                     (char *)(uintptr_t)moves.items[c.count].value,
+                                                     w->files.items[i].bytes};
+            c.count++;
+        }
+    struct ei_far *f = take_hers(w);
+    int rc = ei_agent_give(f, ei_foreign_move_files(f, &c, e));
+    free(files);
+    return rc;
+}
+
+const struct ei_file_system ei_own_store = {stage, place_in_store, move_in_store, .renames = true};
+const struct ei_file_system ei_object_store = {stage, place_with_markers, move_objects};
