@@ -177,6 +177,8 @@ def all_steps(full):
     if full:
         found += [build("fuzz", ["fuzzers"]), *packages(),
                   *releases()]
+        for step in found:  # Without sampling, several steps compute for ten minutes.
+            step.limit_s = 3600
     return found
 
 
