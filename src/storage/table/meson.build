@@ -2,6 +2,8 @@ table_deps = [source_dep, files_dep, plan_dep]
 table_sources = files('table.c')
 foreach folder, names : {
   'directory': ['batch', 'claim', 'directory', 'local', 'marker_commit', 'model', 'names', 'partitions', 'staging', 'uri'],
+  'iceberg': ['commit', 'define', 'entries', 'expire', 'format', 'inspect', 'layout', 'manifest_read', 'manifest_write',
+    'metadata', 'plan', 'positions', 'procedures', 'refs', 'rewrite', 'snapshot', 'summary', 'table', 'types', 'updates', 'values', 'writer'],
   'manifest': ['commit', 'expire', 'format', 'manifest'],
   'remote': ['remote'],
   'transaction': ['commit', 'conflict', 'output'],
