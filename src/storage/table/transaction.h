@@ -149,6 +149,7 @@ struct ei_transaction {
     struct ei_write_metrics metrics;
     struct ei_table_pointer pointer; /* set for `commit`; zero: no catalog names its metadata */
     struct ei_table_rows result;     /* of a procedure; `commit` fills it */
+    const char *warning;             /* about work that failed after the commit; or NULL */
 
     /* Not for the format. */
     const struct ei_table_files *files; /* of `base`, that match the filter; or NULL */

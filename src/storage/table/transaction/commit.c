@@ -175,8 +175,10 @@ int ei_transaction_commit(struct ei_write *w, struct ei_error *e) {
     }
     t->pointer = w->pointer;
     w->rows = (uint64_t)t->metrics.output_rows;
-    if (commit_rounds(w, e) == 0)
+    if (commit_rounds(w, e) == 0) {
+        w->warning = w->warning != NULL ? w->warning : ei_strdup(t->warning);
         return 0;
+    }
     if (!w->in_doubt)
         return -1;
     (void)ei_wrap(e,
