@@ -73,6 +73,8 @@ static int apply_change(struct evolution *v, const struct ei_metadata_change *ch
                    : 0;
     case EI_CHANGE_ADD_PARTITION:
     case EI_CHANGE_DROP_PARTITION:
+        if (v->t->replaces_schema)
+            return 0;
         return ei_fail(v->e, EI_UNSUPPORTED,
                        "the partitioning of a Delta table changes only with REPLACE TABLE or "
                        "overwriteSchema");
