@@ -31,13 +31,14 @@ static const struct ei_map *find_unread(struct shelving *s, const Eider__V1__Tab
     const Eider__V1__StageSpec *spec = s->attempt->stage->spec;
     struct ei_map *unread = &s->unread[s->tables++];
     if (s->attempt->id.attempt > 1 || in->cache[0] != '\0' ||
-        ei_input_option(in, "schema") != NULL || ei_mentions_all(spec->sql, in->name))
+        ei_input_is(in, EI_INPUT_ALL_COLUMNS) || ei_input_option(in, "schema") != NULL ||
+        ei_mentions_all(spec->sql, in->name))
         return NULL;
     bool *named = ei_calloc(2 * in->n_columns + 1, sizeof *named);
     ei_mentions_find(spec->sql, in, named, named + in->n_columns);
     for (size_t i = 0; i < in->n_columns; i++)
         if (!named[i])
-            (void)ei_map_put(unread, in->columns[i]->name, s);
+            (void)ei_map_put(unread, ei_column_stored_name(in->columns[i]), s);
     free(named);
     s->spares = s->spares || unread->count > 0;
     return unread;
@@ -45,6 +46,17 @@ static const struct ei_map *find_unread(struct shelving *s, const Eider__V1__Tab
 
 static uint64_t last_byte(const Eider__V1__FileSlice *s) {
     return s->overlap == 0 || s->end == 0 ? s->end : EI_MIN(s->end + s->overlap, s->file_size);
+}
+
+static void want_delete_files(struct shelving *s, const Eider__V1__Split *split) {
+    struct ei_map seen = {0};
+    for (size_t i = 0; i < split->n_slices; i++)
+        for (size_t k = 0; k < split->slices[i]->n_delete_files; k++) {
+            const char *path = split->slices[i]->delete_files[k];
+            if (ei_is_shelved(path) && ei_map_put(&seen, path, s) == NULL)
+                want(s, (struct ei_shelf_want){path});
+        }
+    ei_map_release(&seen);
 }
 
 /* in NULL: the lines of a mapper. */
@@ -61,10 +73,13 @@ static void want_split(struct shelving *s, const Eider__V1__Split *split,
             want(s, (struct ei_shelf_want){slice->path});
         else
             want(s, (struct ei_shelf_want){slice->path, parquet ? EI_SHELF_ROWS : EI_SHELF_BYTES,
-                                           slice->begin, last_byte(slice), unread});
+                                           slice->begin, last_byte(slice), unread,
+                                           .by_middle = slice->detail.len > 0});
         if (slice->head > 0)
             want(s, (struct ei_shelf_want){slice->path, EI_SHELF_BYTES, 0, slice->head});
     }
+    if (split != NULL)
+        want_delete_files(s, split);
 }
 
 static void release(struct shelving *s) {

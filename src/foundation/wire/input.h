@@ -27,9 +27,15 @@ enum ei_input_trait {
     /* Its rows may change between readings: however small, it is not read by each task of a stage.
      */
     EI_INPUT_READ_ONCE = 128,
+    /* Its reader may need columns that the statement does not name. */
+    EI_INPUT_ALL_COLUMNS = 1024,
 };
 
 bool ei_input_is(const Eider__V1__TableInput *in, enum ei_input_trait trait);
+
+static inline const char *ei_column_stored_name(const Eider__V1__Column *c) {
+    return c->stored_name[0] != '\0' ? c->stored_name : c->name;
+}
 
 /* The last value given for the key, in any case; NULL if there is none. */
 const char *ei_input_option(const Eider__V1__TableInput *in, const char *key);

@@ -16,6 +16,7 @@ enum ei_handle_kind {
     EI_HANDLE_PARQUET,
     EI_HANDLE_SIEVE,
     EI_HANDLE_SCAN,
+    EI_HANDLE_DATA_FILES,
     EI_HANDLE_PHANTOM
 };
 

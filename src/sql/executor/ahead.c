@@ -104,8 +104,8 @@ static bool is_needed(const Eider__V1__TableInput *in, const bool *named,
     if (s->end > 0 && (c->first_row >= s->end || c->end_row <= s->begin))
         return false;
     for (size_t i = 0; i < in->n_columns; i++)
-        if (named[i] && strlen(in->columns[i]->name) == c->name_len &&
-            memcmp(in->columns[i]->name, c->name, c->name_len) == 0)
+        if (named[i] && strlen(ei_column_stored_name(in->columns[i])) == c->name_len &&
+            memcmp(ei_column_stored_name(in->columns[i]), c->name, c->name_len) == 0)
             return true;
     return false;
 }

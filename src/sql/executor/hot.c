@@ -157,7 +157,8 @@ static struct unit *use_unit(struct hot *h, const char *name, const Eider__V1__T
         uint64_t rows = s->end > 0 ? s->end - s->begin : s->rows;
         u = ei_calloc(1, sizeof *u + in->n_columns * sizeof u->columns[0]);
         u->count = in->n_columns;
-        u->rows = ei_input_is(in, EI_INPUT_COLUMNAR) && rows > 0 ? rows : UINT64_MAX;
+        u->rows = ei_input_is(in, EI_INPUT_COLUMNAR) && rows > 0 && s->detail.len == 0 ? rows
+                                                                                       : UINT64_MAX;
         h->columns += u->count;
         (void)ei_map_put(&h->units, name, u);
     }

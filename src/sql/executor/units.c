@@ -3,6 +3,7 @@
  */
 #include "foundation/base/hash.h"
 #include "foundation/base/mem.h"
+#include "foundation/wire/pb.h"
 #include "sql/executor/internal.h"
 
 #include <inttypes.h>
@@ -44,6 +45,10 @@ char *ei_unit_name(const Eider__V1__TableInput *in, const Eider__V1__FileSlice *
         ei_buf_printf(&text, "|%s=%s", in->properties[i]->key, in->properties[i]->value);
     for (size_t i = 0; i < in->n_columns; i++)
         ei_buf_printf(&text, "|%s %s", in->columns[i]->name, in->columns[i]->type);
+    ei_pb_put_bytes(&text, 1, in->layout.data, in->layout.len);
+    ei_pb_put_bytes(&text, 2, s->detail.data, s->detail.len);
+    for (size_t i = 0; i < s->n_delete_files; i++)
+        ei_pb_put_text(&text, 3, s->delete_files[i]);
     char *name = ei_asprintf("c_%016" PRIx64 "%08" PRIx32, ei_hash_bytes(text.data, text.len),
                              ei_crc32c(0, text.data, text.len));
     ei_buf_release(&text);

@@ -145,7 +145,7 @@ static bool counts_footers(const struct ei_plan_ctx *ctx, struct json_object *no
     const struct ei_plan_relation *r = ctx->inputs[0].relation;
     return ei_input_is(r->input, EI_INPUT_COLUMNAR) && r->input->cache[0] == '\0' &&
            r->rows <= COUNTED_ROWS_MAX && r->whole->n_slices <= COUNTED_FILES_MAX &&
-           !ei_is_shelved(r->whole->slices[0]->path);
+           (r->whole->n_slices == 0 || !ei_is_shelved(r->whole->slices[0]->path));
 }
 
 static int plan_root(struct planning *p, struct json_object *tree) {

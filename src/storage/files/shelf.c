@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define IMMUTABLE EI_SHELF_ROOT "00000000" /* such a key holds for whichever version is there */
 #define IDLE_US INT64_C(3600000000)
 #define AT_ONCE_BYTES (8u << 20) /* a larger file is verified in a thread */
 #define DISK_PART 10             /* more of fetched bytes are kept only while they are used */
@@ -193,7 +194,10 @@ int ei_shelf_look(struct ei_far *f, const char *path, struct json_object **file,
     char *now = *file != NULL
                     ? ei_far_shelved(*file, path + EI_SHELF_CUT - 1 - EI_SHELF_KEY_BYTES / 2)
                     : NULL;
-    bool same = now != NULL && strcmp(now, path) == 0 && !ei_far_is_directory(*file) &&
+    bool immutable = ei_is_foreign_uri(uri) && strncmp(path, IMMUTABLE, strlen(IMMUTABLE)) == 0;
+    bool same = now != NULL &&
+                (immutable ? strcmp(now + EI_SHELF_CUT, uri) : strcmp(now, path)) == 0 &&
+                !ei_far_is_directory(*file) &&
                 strspn(path + strlen(EI_SHELF_ROOT), "0123456789abcdef") == EI_SHELF_KEY_BYTES;
     free(now);
     return same ? 0
@@ -259,6 +263,12 @@ int ei_shelf_find(struct ei_shelf *s, struct ei_agent_user who, const char *patt
     rules.readable = true;
     int matched = ei_find_files(&(struct ei_storage){s->agent, who}, pattern, &rules, out, e);
     return matched > 0 && shelve(s, who, out, first, held, e) != 0 ? -1 : matched;
+}
+
+char *ei_shelf_immutable(struct ei_shelf *s, const char *user, const char *uri, uint64_t identity) {
+    char secret[EI_MARK_MAX];
+    ei_mark(s->secret, user, secret);
+    return ei_asprintf(IMMUTABLE "%08x%.16s/%s", (unsigned)identity, secret, uri);
 }
 
 void ei_shelf_restore_uris(char *message) {

@@ -22,6 +22,9 @@ void ei_shelf_destroy(struct ei_shelf *s); /* NULL-safe */
 int ei_shelf_find(struct ei_shelf *s, struct ei_agent_user who, const char *pattern,
                   struct ei_find_rules rules, struct ei_found *out, struct ei_buf *held,
                   struct ei_error *e);
+/* The path for a file at another store that never changes, without a request. `identity` tells it
+ * from other files that had this URI. The caller frees it. */
+char *ei_shelf_immutable(struct ei_shelf *s, const char *user, const char *uri, uint64_t identity);
 /* One of the workers that have its first block, for the caller to free; NULL if none is known. */
 char *ei_shelf_holder(struct ei_shelf *s, const char *path, size_t turn);
 
@@ -31,6 +34,7 @@ struct ei_shelf_want {
     uint64_t begin, end;                                          /* bytes or rows; both 0: all */
     const struct ei_map *unread; /* of rows: names of columns that are not needed; or NULL */
     bool held;                   /* it stays until it is let go */
+    bool by_middle;              /* of rows: only the row groups whose middle row is among them */
 };
 /* At once: is all of it there, and known to be intact? It may be held in any case. */
 bool ei_shelf_has(struct ei_shelf *s, const char *user, struct ei_shelf_want *want);

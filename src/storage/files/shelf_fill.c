@@ -213,6 +213,9 @@ static bool is_wanted(const struct ei_shelf_want *w, const struct ei_parquet_chu
     char *name = ei_strndup(c->name, c->name_len);
     bool unread = w->unread != NULL && ei_map_get(w->unread, name) != NULL;
     free(name);
+    uint64_t middle = c->first_row + (c->end_row - c->first_row) / 2;
+    if (w->by_middle && w->end > 0)
+        return !unread && middle >= w->begin && middle < w->end;
     return !unread && (w->end == 0 || (c->first_row < w->end && c->end_row > w->begin));
 }
 

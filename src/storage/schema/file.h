@@ -56,12 +56,18 @@ struct ei_table_file {
     /* In a change feed: */
     enum ei_row_change change;
     const struct ei_table_delete *only; /* a vector: no other rows are read; or NULL */
+    struct {
+        int64_t version, time_ms, ordinal;
+    } commit; /* set by ei_table_changes */
 };
+
+/* From its statistics or its identity partition. */
+struct ei_column_stats ei_table_file_stats(const struct ei_table_file *f, int32_t field_id);
 
 static inline enum ei_match ei_table_file_match(const struct ei_predicate *p,
                                                 const struct ei_table_file *f) {
-    return ei_predicate_match(p,
-                              &(struct ei_row_summary){f->rows, f->stats, f->spec, f->partition});
+    return ei_predicate_match(p, &(struct ei_row_summary){f->rows, f->stats, f->spec, f->partition,
+                                                          .local_times = f->local_times});
 }
 
 /* How the fields of the schema are found in data files. */

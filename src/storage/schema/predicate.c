@@ -6,6 +6,8 @@
 
 #include <math.h>
 
+#define ZONE_MICROS_MAX (INT64_C(18) * 3600 * 1000000)
+
 static const struct ei_partition_field IDENTITY = {.transform = EI_TRANSFORM_IDENTITY};
 
 struct range {
@@ -98,6 +100,17 @@ static enum ei_match match_value(const struct ei_predicate *p, const struct ei_p
                                    : match_range(p, &(struct range){by, v, v});
 }
 
+static enum ei_match match_local_time(const struct ei_predicate *p,
+                                      const struct ei_partition_field *by, struct ei_value v) {
+    struct range r = {by, v, v};
+    if (v.kind == EI_VALUE_NULL)
+        return match_value(p, by, v);
+    if (__builtin_sub_overflow(v.integer, ZONE_MICROS_MAX, &r.lower.integer) ||
+        __builtin_add_overflow(v.integer, ZONE_MICROS_MAX, &r.upper.integer))
+        return EI_MATCH_SOME;
+    return match_range(p, &r);
+}
+
 static bool is_nan(struct ei_value v) {
     return v.kind == EI_VALUE_REAL && isnan(v.real);
 }
@@ -124,7 +137,9 @@ static enum ei_match match_field(const struct ei_predicate *p, const struct ei_r
         if (by->source_id != p->field->id || by->transform == EI_TRANSFORM_VOID ||
             !ei_transform_accepts(by, p->field))
             continue;
-        if (rows->partition != NULL)
+        if (rows->partition != NULL && rows->local_times && p->field->type == EI_FIELD_TIMESTAMPTZ)
+            m = match_local_time(p, by, rows->partition[i]);
+        else if (rows->partition != NULL)
             m = match_value(p, by, rows->partition[i]);
         else if (rows->partition_ranges != NULL)
             m = match_stats(p, by, &rows->partition_ranges[i], EI_COUNT_UNKNOWN);

@@ -52,6 +52,7 @@ struct ei_row_summary {
     /* One for each field of the spec: a file has values, and a manifest has ranges of them. */
     const struct ei_value *partition;
     const struct ei_column_stats *partition_ranges;
+    bool local_times; /* instants in `partition` are off by an unknown time zone */
 };
 
 enum ei_match { EI_MATCH_NONE, EI_MATCH_SOME /* or it is not known */, EI_MATCH_ALL };

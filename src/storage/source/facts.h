@@ -47,6 +47,8 @@ struct ei_sample {
     bool full; /* it has as many records as DuckDB looks at */
 };
 
+#define EI_PARQUET_SPLIT_BYTES_MIN (4U << 20)
+#define EI_PARQUET_SPLIT_BYTES_MAX (512U << 20)
 #define EI_TEXT_OVERLAP_BYTES (4u << 20) /* DuckDB takes lines of 2 MB */
 #define EI_TEXT_HEAD_BYTES (1u << 20)    /* enough for the first block of text_blocks.h */
 

@@ -5,6 +5,7 @@
 #include "foundation/base/mem.h"
 #include "sql/duck/handles.h"
 #include "sql/duck/types.h"
+#include "storage/source/data_files/layout.h"
 
 #include <stdlib.h>
 
@@ -133,5 +134,7 @@ static void scan_chunk(duckdb_function_info info, duckdb_data_chunk chunk) {
 }
 
 int ei_duck_register_sources(duckdb_connection c, struct ei_error *e) {
+    if (ei_data_register(c, e) != 0)
+        return -1;
     return ei_handle_register_table(c, "eider_scan", bind_scan, init_scan, NULL, scan_chunk, e);
 }

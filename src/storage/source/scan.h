@@ -127,5 +127,6 @@ int ei_table_open_text(struct ei_duck_table *t, const char *function, const char
 /* Appends read_parquet(...) of the slice `first` and of those before `end` that can go with it, and
  * returns the next one. options begin with ", "; NULL: the table's. */
 size_t ei_parquet_put_call(struct ei_duck_table *t, size_t first, size_t end, const char *options);
+void ei_parquet_cache_footers(struct ei_duck_table *t, const Eider__V1__FileSlice *s);
 
 #endif

@@ -67,6 +67,8 @@ static int check(const Eider__V1__FileSlice *s, struct stat *st, bool *grown, st
     if (access(s->path, R_OK) != 0)
         return ei_fail_errno(e, EI_INPUT_MISSING, errno, "cannot read the file %s", s->path),
                ei_error_classify(e, EI_CONDITION_FILE);
+    if (s->detail.len > 0) /* the gateway has not looked at it */
+        return 0;
     if (size > s->file_size && s->file_mark != 0 && has_mark(s)) {
         *grown = true;
         return 0;

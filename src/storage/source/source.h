@@ -21,6 +21,8 @@
 /* X(name) stands for `const struct ei_source ei_source_<name>`. */
 #define EI_SOURCES(X)                                                                              \
     X(parquet)                                                                                     \
+    X(data_files)                                                                                  \
+    X(rows)                                                                                        \
     X(csv)                                                                                         \
     X(json)                                                                                        \
     X(text)                                                                                        \

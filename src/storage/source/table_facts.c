@@ -17,8 +17,8 @@
  * time.
  */
 static const struct ei_table_limits LIMITS = {
-    .min_parquet_bytes = 4u << 20,
-    .max_parquet_bytes = 512u << 20,
+    .min_parquet_bytes = EI_PARQUET_SPLIT_BYTES_MIN,
+    .max_parquet_bytes = EI_PARQUET_SPLIT_BYTES_MAX,
     .min_text_bytes = 8u << 20,
     .max_text_bytes = 64u << 20,
     .settle_ns = EI_TABLE_SETTLE_NS,

@@ -30,11 +30,13 @@ enum { /* members of LogicalType */
        LOGICAL_DATE = 6,
        LOGICAL_TIMESTAMP = 8,
        LOGICAL_INTEGER = 10,
+       LOGICAL_VARIANT = 16,
 };
 enum { MILLIS = 1, MICROS };
 
 struct element {
     uint64_t physical, length, repetition, children, converted, scale, precision, logical, unit;
+    int64_t field_id;
     bool in_utc;
     struct ei_pq_bytes name;
 };
@@ -79,8 +81,13 @@ static void read_logical(struct ei_thrift *t, struct element *e) {
     }
 }
 
+static int64_t read_field_id(struct ei_thrift *t) {
+    uint64_t zigzag = ei_thrift_varint(t);
+    return zigzag % 2 == 0 ? (int64_t)(zigzag / 2) : -1;
+}
+
 static struct element read_element(struct ei_thrift *t) {
-    struct element e = {.physical = NONE, .repetition = NONE, .converted = NONE};
+    struct element e = {.physical = NONE, .repetition = NONE, .converted = NONE, .field_id = -1};
     uint64_t *const numbers[] = {NULL,        &e.physical,  &e.length, &e.repetition, NULL,
                                  &e.children, &e.converted, &e.scale,  &e.precision};
     uint64_t id = 0;
@@ -89,6 +96,8 @@ static struct element read_element(struct ei_thrift *t) {
             *numbers[id] = ei_thrift_varint(t) / 2;
         else if (id == 4 && type == EI_THRIFT_BINARY)
             e.name = read_bytes(t);
+        else if (id == 9 && type == EI_THRIFT_I32)
+            e.field_id = read_field_id(t);
         else if (id == 10 && type == EI_THRIFT_STRUCT)
             read_logical(t, &e);
         else
@@ -166,7 +175,14 @@ static struct ei_pq_node node_of(const struct element *e) {
                                .repeated = e->repetition == REPEATED,
                                .collection = e->converted >= MAP && e->converted <= LIST,
                                .int96 = e->physical == EI_PQ_INT96,
-                               .instant = e->logical == LOGICAL_TIMESTAMP ? e->in_utc : timestamp};
+                               .instant = e->logical == LOGICAL_TIMESTAMP ? e->in_utc : timestamp,
+                               .in_utc = e->in_utc,
+                               .date = e->converted == DATE,
+                               .text = e->converted == UTF8,
+                               .binary = e->physical == EI_PQ_BYTE_ARRAY && e->converted == NONE &&
+                                         e->logical == 0,
+                               .variant = e->logical == LOGICAL_VARIANT,
+                               .field_id = e->field_id};
 }
 
 /* The tree comes depth first; `inside` counts what is left of a nested column. */
@@ -181,6 +197,7 @@ static void read_schema(struct ei_thrift *t, struct ei_pq_footer *out) {
         out->nodes[out->node_count++] = node_of(&e);
         if (i == 0)
             continue;
+        out->has_ids |= e.field_id >= 0;
         if (inside == 0) {
             struct ei_pq_field f = {
                 .name = e.name, .optional = e.repetition == OPTIONAL, .leaf = out->leaf_count};
@@ -335,7 +352,9 @@ bool ei_pq_footer_read(const uint8_t *bytes, size_t len, uint64_t first_row, uin
     *out = (struct ei_pq_footer){0};
     for (int type; (type = ei_thrift_field(&t, &id)) != EI_THRIFT_STOP;) {
         if (id == 2 && type == EI_THRIFT_LIST && out->nodes == NULL) {
+            out->schema.data = t.at;
             read_schema(&t, out);
+            out->schema.len = (size_t)(t.at - out->schema.data);
         } else if (id == 4 && type == EI_THRIFT_LIST && out->fields != NULL) {
             read_groups(&t, first_row, end_row, out);
             if (end_row == UINT64_MAX)

@@ -41,6 +41,10 @@ struct ei_pq_bytes {
 
 bool ei_pq_bytes_are(struct ei_pq_bytes b, const char *text);
 
+#define EI_PQ_INT96_BYTES 12
+
+enum ei_pq_values_from { EI_PQ_PAGES, EI_PQ_CONSTANT, EI_PQ_ROW_NUMBERS };
+
 /* A column at the top of the schema. */
 struct ei_pq_field {
     struct ei_pq_bytes name;
@@ -51,6 +55,11 @@ struct ei_pq_field {
     uint32_t width;        /* of a value in DuckDB's vectors */
     bool optional, in_millis;
     size_t leaf; /* its place among the chunks of a row group */
+
+    /* A scan may add columns that the file does not store. */
+    enum ei_pq_values_from values;
+    const void *constant;  /* as in a vector; NULL: it is NULL */
+    uint64_t first_number; /* of the file's first row */
 };
 
 struct ei_pq_chunk {
@@ -74,6 +83,9 @@ struct ei_pq_node {
     bool collection; /* annotated as a list or a map */
     bool int96;
     bool instant; /* a timestamp in UTC, by the format or by Spark's use of INT96 */
+    bool in_utc;  /* DuckDB reads it with a time zone */
+    bool date, text, binary, variant;
+    int64_t field_id; /* or -1 */
 };
 
 /* What the writer says about the file. */
@@ -85,6 +97,9 @@ struct ei_pq_origin {
 struct ei_pq_footer {
     struct ei_pq_node *nodes;
     size_t node_count;
+    struct ei_pq_bytes schema; /* the nodes as they are stored */
+    bool has_ids;
+    uint64_t file_bytes;        /* set by ei_pq_footer_load */
     struct ei_pq_origin origin; /* only if end_row is UINT64_MAX */
     uint8_t *owned;             /* the footer's bytes, if they are released with it */
     struct ei_pq_field *fields;

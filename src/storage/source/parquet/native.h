@@ -29,6 +29,11 @@ bool ei_pq_footer_load(const Eider__V1__FileSlice *slice, uint64_t first_row, ui
 /* A whole `open`, if t->wanted says that ours may be used and all those columns are flat and plain
  * in all files. False, with nothing changed, if not. */
 bool ei_pq_open(struct ei_duck_table *t);
+/* Its steps, for a source that finds the columns itself. `part` gets the rows and chunks of the
+ * group. The table takes the scan if it `fits` and has rows; else the scan is closed. */
+bool ei_pq_add_part(struct ei_pq_scan *s, struct ei_pq_part part, const struct ei_pq_group *g,
+                    uint64_t file_bytes);
+bool ei_pq_finish(struct ei_duck_table *t, struct ei_pq_scan *s, bool fits);
 void ei_pq_close(struct ei_pq_scan *s); /* NULL-safe */
 /* Do the wanted columns have texts from small dictionaries, and little else to decode? */
 bool ei_pq_is_mostly_codes(const Eider__V1__FileSlice *slice, const bool *wanted, size_t count);

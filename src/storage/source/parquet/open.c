@@ -35,6 +35,7 @@ bool ei_pq_footer_load(const Eider__V1__FileSlice *slice, uint64_t first_row, ui
     bool known = bytes != NULL && pread(fd, bytes, len, end - (off_t)len) == (ssize_t)len &&
                  ei_pq_footer_read(bytes, len, first_row, end_row, out);
     out->owned = bytes;
+    out->file_bytes = slice->file_size;
     if (!known)
         ei_pq_footer_release(out);
     if (fd >= 0)
@@ -77,20 +78,24 @@ static struct ei_pq_bytes keep_bound(struct ei_pq_scan *s, struct ei_pq_bytes bo
     return (struct ei_pq_bytes){memcpy(own(s, bound.len), bound.data, bound.len), bound.len};
 }
 
-static bool add_part(struct ei_pq_scan *s, const Eider__V1__FileSlice *slice,
-                     const struct ei_pq_field *fields, const struct ei_pq_group *g) {
+bool ei_pq_add_part(struct ei_pq_scan *s, struct ei_pq_part part, const struct ei_pq_group *g,
+                    uint64_t file_bytes) {
     struct ei_pq_chunk *chunks = own(s, s->column_count * sizeof *chunks);
-    if (g->first_row < slice->begin || (slice->end > 0 && g->first_row + g->rows > slice->end))
-        return false;
     for (size_t i = 0; i < s->column_count; i++) {
-        chunks[i] = g->chunks[fields[i].leaf];
-        if (!chunks[i].readable || chunks[i].values != g->rows || chunks[i].end > slice->file_size)
+        chunks[i] = (struct ei_pq_chunk){0};
+        if (part.fields[i].values != EI_PQ_PAGES)
+            continue;
+        chunks[i] = g->chunks[part.fields[i].leaf];
+        if (!chunks[i].readable || chunks[i].values != g->rows || chunks[i].end > file_bytes)
             return false;
         chunks[i].least = keep_bound(s, chunks[i].least);
         chunks[i].most = keep_bound(s, chunks[i].most);
     }
     EI_GROW(s->parts, s->part_count, s->part_capacity);
-    s->parts[s->part_count++] = (struct ei_pq_part){slice->path, (uint32_t)g->rows, fields, chunks};
+    part.rows = (uint32_t)g->rows;
+    part.first_row = g->first_row;
+    part.chunks = chunks;
+    s->parts[s->part_count++] = part;
     s->rows += g->rows;
     return true;
 }
@@ -102,8 +107,13 @@ static bool add_slice(struct ei_pq_scan *s, const struct ei_duck_table *t,
         ei_pq_footer_load(slice, slice->begin, slice->end > 0 ? slice->end : UINT64_MAX, &footer);
     const struct ei_pq_field *fields = fits ? match_fields(s, t, slice->path, &footer) : NULL;
     fits = fields != NULL;
-    for (size_t i = 0; fits && i < footer.group_count; i++)
-        fits = add_part(s, slice, fields, &footer.groups[i]);
+    for (size_t i = 0; fits && i < footer.group_count; i++) {
+        const struct ei_pq_group *g = &footer.groups[i];
+        fits = g->first_row >= slice->begin &&
+               (slice->end == 0 || g->first_row + g->rows <= slice->end) &&
+               ei_pq_add_part(s, (struct ei_pq_part){slice->path, .fields = fields}, g,
+                              slice->file_size);
+    }
     ei_pq_footer_release(&footer);
     return fits;
 }
@@ -123,6 +133,13 @@ bool ei_pq_open(struct ei_duck_table *t) {
         fits = add_slice(s, t, slice);
         bytes += ei_slice_is_whole(slice) ? slice->file_size : slice->bytes;
     }
+    if (!ei_pq_finish(t, s, fits))
+        return false;
+    t->bytes = bytes;
+    return true;
+}
+
+bool ei_pq_finish(struct ei_duck_table *t, struct ei_pq_scan *s, bool fits) {
     if (!fits || s->part_count == 0) {
         ei_pq_close(s);
         return false;
@@ -130,7 +147,6 @@ bool ei_pq_open(struct ei_duck_table *t) {
     s->handle = ei_handle_add(EI_HANDLE_PARQUET, s);
     t->parquet = s;
     t->rows = s->rows;
-    t->bytes = bytes;
     ei_buf_printf(&t->sql, "FROM eider_parquet(%" PRIu64 "::UBIGINT)", s->handle);
     return true;
 }

@@ -10,7 +10,7 @@
 
 /* The next task may read the same large file. DuckDB drops a cached footer only at its memory
  * limit, so those of a stream's many short-lived files would fill the executor. */
-static void cache_footers_if_large(struct ei_duck_table *t, const Eider__V1__FileSlice *s) {
+void ei_parquet_cache_footers(struct ei_duck_table *t, const Eider__V1__FileSlice *s) {
     if (!t->caches_footers && s->file_size >= CACHED_FILE_BYTES_MIN)
         t->caches_footers =
             ei_duck_run(t->c, "SET SESSION parquet_metadata_cache = true", NULL) == 0;
@@ -25,7 +25,7 @@ size_t ei_parquet_put_call(struct ei_duck_table *t, size_t first, size_t end, co
     for (; i == first || (whole && i < end && ei_slice_is_whole(slices[i])); i++) {
         ei_buf_puts(&t->sql, i == first ? "read_parquet([" : ", ");
         ei_buf_sql_string(&t->sql, slices[i]->path);
-        cache_footers_if_large(t, slices[i]);
+        ei_parquet_cache_footers(t, slices[i]);
         t->rows += whole ? slices[i]->rows : s->end - s->begin;
         t->bytes += whole ? slices[i]->file_size : s->bytes;
     }

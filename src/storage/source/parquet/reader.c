@@ -173,6 +173,17 @@ static void prepare_filters(struct ei_pq_reader *r) {
     }
 }
 
+static bool part_may_pass(const struct ei_pq_reader *r, size_t column) {
+    const struct ei_pq_field *f = &r->part->fields[column];
+    uint8_t passes = 0;
+    if (f->values != EI_PQ_CONSTANT)
+        return range_may_pass(r, column, r->part->chunks[column].least,
+                              r->part->chunks[column].most);
+    if (f->constant != NULL)
+        test_values(r, column, f->constant, 1, &passes);
+    return passes != 0;
+}
+
 /* False: there is none left. */
 static bool open_part(struct ei_pq_reader *r) {
     for (bool skip = true; skip;) {
@@ -180,10 +191,8 @@ static bool open_part(struct ei_pq_reader *r) {
             return false;
         r->part = &r->request.parts[r->next_part++];
         skip = r->part->rows == 0;
-        for (size_t i = 0; i < r->filter_count; i++) {
-            const struct ei_pq_chunk *c = &r->part->chunks[r->filters[i].column];
-            skip = skip || !range_may_pass(r, r->filters[i].column, c->least, c->most);
-        }
+        for (size_t i = 0; i < r->filter_count; i++)
+            skip = skip || !part_may_pass(r, r->filters[i].column);
     }
     r->io.file = r->part->file;
     r->row = 0;
@@ -267,6 +276,8 @@ static void test_rows(struct ei_pq_reader *r, const struct filter *f) {
 /* The batch is cut at the end of the page, so that the column is still there for the output. */
 static bool apply_filter(struct ei_pq_reader *r, struct filter *f) {
     struct ei_pq_pages *p = &r->columns[f->column];
+    if (p->field->values != EI_PQ_PAGES)
+        return true;
     if (!ei_pq_seek(p, row_at(r, 0)))
         return false;
     r->count = rows_before(r, 0, r->count, p->end_row);
@@ -291,6 +302,24 @@ static bool apply_filter(struct ei_pq_reader *r, struct filter *f) {
     return true;
 }
 
+static void drop_deleted(struct ei_pq_reader *r) {
+    const uint64_t *restrict bits = r->part->deleted, first = r->part->first_bit;
+    uint32_t *restrict rows = r->rows, kept = 0, count = r->count, begin = r->begin;
+    uint64_t any = 0;
+    bool dense = r->dense;
+    for (uint64_t i = (first + begin) / 64; i <= (first + r->row - 1) / 64; i++)
+        any |= bits[i];
+    if (any == 0)
+        return;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t row = dense ? begin + i : rows[i];
+        rows[kept] = row;
+        kept += (bits[(first + row) / 64] >> (first + row) % 64 & 1) == 0;
+    }
+    r->dense = false;
+    r->count = kept;
+}
+
 static bool next_batch(struct ei_pq_reader *r) {
     r->begin = r->row;
     r->count = EI_MIN(r->part->rows - r->row, (uint32_t)BATCH_ROWS);
@@ -300,6 +329,8 @@ static bool next_batch(struct ei_pq_reader *r) {
     for (size_t i = 0; i < r->filter_count && r->count > 0; i++)
         if (r->filters[i].rest == 0 && !apply_filter(r, &r->filters[i]))
             return false;
+    if (r->part->deleted != NULL)
+        drop_deleted(r);
     return true;
 }
 
@@ -336,9 +367,30 @@ static bool copy_long_strings(struct ei_pq_string *strings, uint32_t count,
     return bytes == 0 || to != NULL;
 }
 
+static void put_generated(const struct ei_pq_reader *r, const struct ei_pq_field *f, uint32_t count,
+                          struct ei_pq_vector *v, uint32_t filled) {
+    uint8_t *to = (uint8_t *)v->data + (size_t)filled * f->width;
+    if (f->values == EI_PQ_ROW_NUMBERS) {
+        uint64_t *restrict numbers = (void *)to, first = f->first_number + r->part->first_row;
+        for (uint32_t i = 0; i < count; i++)
+            numbers[i] = first + row_at(r, r->taken + i);
+    } else if (f->constant == NULL) { /* the rows of one call are of one row group */
+        memset(v->validity, 0, sizeof v->validity);
+        v->has_nulls = true;
+    } else {
+        memcpy(to, f->constant, f->width);
+        for (size_t done = 1; done < count; done *= 2)
+            memcpy(to + done * f->width, to, EI_MIN(done, count - done) * f->width);
+    }
+}
+
 static bool put_column(struct ei_pq_reader *r, struct ei_pq_pages *p, uint32_t count,
                        struct ei_pq_vector *v, uint32_t filled) {
     uint32_t width = p->field->width, end = r->taken + count;
+    if (p->field->values != EI_PQ_PAGES) {
+        put_generated(r, p->field, count, v, filled);
+        return true;
+    }
     for (uint32_t from = r->taken, n; from < end; from += n, filled += n) {
         if (!ei_pq_seek(p, row_at(r, from)) || !ei_pq_load(p))
             return false;

@@ -13,6 +13,9 @@ struct ei_pq_part {
     uint32_t rows;
     const struct ei_pq_field *fields;
     const struct ei_pq_chunk *chunks;
+    uint64_t first_row;      /* in its file */
+    const uint64_t *deleted; /* row i is left out if the bit first_bit + i is set; or NULL */
+    uint64_t first_bit;
 };
 
 struct ei_pq_request {

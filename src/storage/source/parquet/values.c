@@ -3,10 +3,12 @@
 #include "foundation/base/bytes.h"
 #include "foundation/base/mem.h"
 #include "foundation/base/utf8.h"
+#include "sql/runtime/native/calendar.h"
 #include "storage/source/parquet/kernels.h"
 
 #include <stdlib.h>
 
+#define JULIAN_DAY_OF_1970 2440588
 #define BLOCK 512 /* values that are widened at a time */
 
 #if defined(__x86_64__) && defined(__OPTIMIZE__) && !defined(__SANITIZE_THREAD__) &&               \
@@ -64,6 +66,11 @@ static const void *plain_strings(const uint8_t *bytes, size_t len, size_t count,
 
 /* False: it does not fit 64 bits. */
 static bool stored_integer(const struct ei_pq_field *f, const uint8_t *p, int64_t *out) {
+    if (f->physical == EI_PQ_INT96) { /* nanoseconds of the day, and the Julian day */
+        int64_t days = (int64_t)(int32_t)ei_load32(p + 8) - JULIAN_DAY_OF_1970;
+        return !__builtin_mul_overflow(days, EI_DAY_MICROS, out) &&
+               !__builtin_add_overflow(*out, (int64_t)ei_load64(p) / 1000, out);
+    }
     if (f->physical == EI_PQ_FIXED_BYTES) {
         uint64_t big_endian = 0;
         memcpy(&big_endian, p, f->stored_bytes);
@@ -251,8 +258,9 @@ static bool test_text_range(const struct ei_pq_condition *c, struct ei_pq_bytes 
 bool ei_pq_test_range(const struct ei_pq_condition *c, const struct ei_pq_field *f,
                       struct ei_pq_bytes least, struct ei_pq_bytes most) {
     int64_t low, high;
-    /* The statistics of reals leave out NaN, which is greater than all. */
-    if (least.data == NULL || most.data == NULL || c->negated || f->kind == EI_PQ_REAL)
+    /* The statistics of reals leave out NaN, which is greater than all. INT96 has no order. */
+    if (least.data == NULL || most.data == NULL || c->negated || f->kind == EI_PQ_REAL ||
+        f->physical == EI_PQ_INT96)
         return true;
     if (f->kind != EI_PQ_INTEGER)
         return test_text_range(c, least, most);

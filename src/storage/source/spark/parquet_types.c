@@ -16,24 +16,24 @@ struct walk {
 
 /* ---- the schema ---- */
 
-/* The node after `n` and all below it; NULL at the end. */
-static const struct ei_pq_node *skip(const struct ei_pq_footer *f, const struct ei_pq_node *n) {
+const struct ei_pq_node *ei_pq_next_sibling(const struct ei_pq_footer *f,
+                                            const struct ei_pq_node *n) {
     const struct ei_pq_node *end = f->nodes + f->node_count;
     for (size_t open = 1; n != NULL && open > 0; n = n + 1 < end ? n + 1 : NULL)
         open = open - 1 + n->children;
     return n;
 }
 
-static const struct ei_pq_node *first_child(const struct ei_pq_footer *f,
-                                            const struct ei_pq_node *n) {
+const struct ei_pq_node *ei_pq_first_child(const struct ei_pq_footer *f,
+                                           const struct ei_pq_node *n) {
     return n->children > 0 && n + 1 < f->nodes + f->node_count ? n + 1 : NULL;
 }
 
 static const struct ei_pq_node *child_named(const struct ei_pq_footer *f,
                                             const struct ei_pq_node *parent, const char *name) {
-    const struct ei_pq_node *n = first_child(f, parent);
+    const struct ei_pq_node *n = ei_pq_first_child(f, parent);
     size_t len = strlen(name);
-    for (size_t i = 0; n != NULL && i < parent->children; i++, n = skip(f, n))
+    for (size_t i = 0; n != NULL && i < parent->children; i++, n = ei_pq_next_sibling(f, n))
         if (n->name.len == len && len > 0 &&
             strncasecmp((const char *)n->name.data, name, len) == 0)
             return n;
@@ -50,13 +50,16 @@ static int compare_start(struct ei_pq_bytes b, const char *start) {
     return b.len < strlen(start) ? -1 : memcmp(b.data, start, strlen(start));
 }
 
+bool ei_pq_is_julian(const struct ei_pq_origin *from, bool int96) {
+    return from->spark_version.data != NULL &&
+           ((int96 ? from->legacy_int96 : from->legacy_datetime) ||
+            compare_start(from->spark_version, int96 ? "3.1" : "3.0") < 0);
+}
+
 static enum ei_rebase_mode mode_of(const struct ei_pq_origin *from, const struct ei_file_options *o,
                                    bool int96) {
     if (from->spark_version.data != NULL)
-        return (int96 ? from->legacy_int96 : from->legacy_datetime) ||
-                       compare_start(from->spark_version, int96 ? "3.1" : "3.0") < 0
-                   ? EI_REBASE_LEGACY
-                   : EI_REBASE_CORRECTED;
+        return ei_pq_is_julian(from, int96) ? EI_REBASE_LEGACY : EI_REBASE_CORRECTED;
     if (compare_start(from->created_by, "DuckDB") == 0) /* Eider's own files are among these */
         return EI_REBASE_CORRECTED;
     return int96 ? o->int96_rebase : o->datetime_rebase;
@@ -115,9 +118,9 @@ static void fix_field(struct walk *w, const struct ei_pq_node *parent, const str
 
 /* The fields of a struct, or the key and the value of a map. */
 static void fix_members(struct walk *w, const struct ei_pq_node *n, struct ei_spark_type *t) {
-    const struct ei_pq_node *next = first_child(w->footer, n);
+    const struct ei_pq_node *next = ei_pq_first_child(w->footer, n);
     for (const struct ei_spark_type **link = &t->child; *link != NULL;
-         next = skip(w->footer, next)) {
+         next = ei_pq_next_sibling(w->footer, next)) {
         struct ei_spark_type *member = copy_of(w, *link);
         fix_field(w, n, member->name != NULL ? child_named(w->footer, n, member->name) : next,
                   member);
@@ -131,22 +134,22 @@ static void fix_value(struct walk *w, const struct ei_pq_node *n, struct ei_spar
     if (n->children == 0)
         fix_leaf(w, n, t);
     else if (n->collection && n->children == 1)
-        fix_field(w, n, first_child(w->footer, n), t);
+        fix_field(w, n, ei_pq_first_child(w->footer, n), t);
     else if (t->kind == EI_SPARK_STRUCT)
         fix_members(w, n, t);
 }
 
-/* The format's rules for a repeated group with one field, which DuckDB always leaves out. */
-static bool is_element(const struct walk *w, const struct ei_pq_node *parent,
-                       const struct ei_pq_node *group) {
-    const char *name = text_of(w, group->name), *list = text_of(w, parent->name);
-    return !parent->collection || strcmp(name, "array") == 0 ||
-           (strncmp(name, list, strlen(list)) == 0 && strcmp(name + strlen(list), "_tuple") == 0);
+bool ei_pq_is_element(const struct ei_pq_node *parent, const struct ei_pq_node *group) {
+    const struct ei_pq_bytes name = group->name, list = parent->name;
+    return !parent->collection || ei_pq_bytes_are(name, "array") ||
+           (list.len > 0 && name.len > list.len && memcmp(name.data, list.data, list.len) == 0 &&
+            ei_pq_bytes_are((struct ei_pq_bytes){name.data + list.len, name.len - list.len},
+                            "_tuple"));
 }
 
 static void fix_list(struct walk *w, const struct ei_pq_node *parent, const struct ei_pq_node *n,
                      struct ei_spark_type *t) {
-    const struct ei_pq_node *field = first_child(w->footer, n);
+    const struct ei_pq_node *field = ei_pq_first_child(w->footer, n);
     struct ei_spark_type *element = copy_of(w, t->child);
     struct ei_buf before = {0};
     t->child = element;
@@ -155,7 +158,7 @@ static void fix_list(struct walk *w, const struct ei_pq_node *parent, const stru
         return;
     }
     fix_field(w, n, field, element);
-    if (!is_element(w, parent, n))
+    if (!ei_pq_is_element(parent, n))
         return;
     element->name = text_of(w, field->name);
     t->child = copy_of(w, &(struct ei_spark_type){.kind = EI_SPARK_STRUCT, .child = element});

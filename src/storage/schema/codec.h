@@ -1,0 +1,16 @@
+/* Values and fields as protobuf's bytes, for tasks. What is decoded may point into those bytes. */
+#ifndef EIDER_SCHEMA_CODEC_H
+#define EIDER_SCHEMA_CODEC_H
+
+#include "foundation/wire/pb.h"
+#include "storage/schema/schema.h"
+
+/* Each appends one field of a message. A schema keeps only what a scan needs. */
+void ei_value_encode(struct ei_buf *out, uint32_t number, struct ei_value v);
+void ei_field_encode(struct ei_buf *out, uint32_t number, const struct ei_field *f);
+
+/* From the body of such a field. What is malformed becomes NULL, or a field of type VOID. */
+struct ei_value ei_value_decode(struct ei_arena *a, struct ei_pb body);
+struct ei_field ei_field_decode(struct ei_arena *a, struct ei_pb body);
+
+#endif

@@ -1,0 +1,85 @@
+/* What the gateway tells a task about data files, and how the task reads them. */
+#ifndef EIDER_SOURCE_DATA_FILES_LAYOUT_H
+#define EIDER_SOURCE_DATA_FILES_LAYOUT_H
+
+#include "storage/schema/codec.h"
+#include "storage/schema/hidden.h"
+#include "storage/source/data_files/data_files.h"
+#include "storage/source/parquet/native.h"
+
+#define EI_ORDINAL_ID (-1) /* of a column with the file's place in its scan */
+
+struct ei_constant {
+    int32_t field_id;
+    struct ei_value value;
+};
+
+struct ei_data_file {
+    const char *path, *stored_path;
+    uint64_t begin, end; /* see FileSlice.detail; an `end` of 0 is the file's */
+    struct {
+        struct ei_constant *items;
+        size_t count;
+    } constants;
+    bool local_times;
+    struct ei_table_deletes deletes;
+    const struct ei_table_delete *only;
+
+    /* Set by ei_data_footer: the rows of its row groups. */
+    uint64_t first_row, end_row;
+    bool whole;
+    uint64_t *deleted; /* a bit for each of those rows; NULL: all of them count */
+};
+
+struct ei_data_scan {
+    struct ei_arena *arena;
+    struct ei_field columns;
+    struct ei_file_mapping mapping;
+    struct ei_data_file *items;
+    size_t count;
+    uint64_t handle; /* by which SQL finds the deleted rows; 0: it reads them too */
+};
+
+/* ---- layout.c ---- */
+
+static inline struct ei_pb ei_pb_of(ProtobufCBinaryData bytes) {
+    return bytes.len > 0 ? ((struct ei_pb){bytes.data, bytes.data + bytes.len}) : (struct ei_pb){0};
+}
+ProtobufCBinaryData ei_binary_steal(struct ei_buf *b);
+void ei_data_layout_encode(Eider__V1__TableInput *in, const struct ei_field *columns,
+                           const struct ei_file_mapping *mapping);
+/* Fills `detail` and `delete_files` for the file of this number. */
+int ei_slice_encode(const struct ei_data_plan *plan, size_t number, Eider__V1__FileSlice *out,
+                    struct ei_error *e);
+/* It points into both messages. `split` may be NULL. */
+struct ei_data_scan ei_data_scan_decode(struct ei_arena *a, const Eider__V1__TableInput *in,
+                                        const Eider__V1__Split *split);
+/* The value that the field has in all rows of the file, or NULL. For lineage it is the default. */
+const struct ei_value *ei_data_constant(const struct ei_data_file *f, int32_t field_id);
+
+/* ---- select.c ---- */
+
+/* With the row groups of the slice only. */
+int ei_data_footer(struct ei_data_file *f, struct ei_pq_footer *out, struct ei_error *e);
+/* The child of `parent` that stores the field, and its place; NULL if the file lacks it. */
+const struct ei_pq_node *ei_data_node(const struct ei_data_scan *s,
+                                      const struct ei_pq_footer *footer,
+                                      const struct ei_pq_node *parent, const struct ei_field *field,
+                                      size_t *place);
+bool ei_data_is_julian(const struct ei_data_scan *s, const struct ei_pq_footer *footer, bool int96);
+/* Appends a query for these columns with DuckDB's reader; nothing if the files have no rows. */
+int ei_data_select(const struct ei_data_scan *s, struct ei_field_list columns, struct ei_buf *sql,
+                   struct ei_error *e);
+
+/* ---- native.c: ei_pq_open for them ---- */
+bool ei_data_open_native(struct ei_duck_table *t, const struct ei_data_scan *s,
+                         struct ei_field_list columns);
+
+/* ---- deletes.c ---- */
+
+/* Sets `deleted` of each file that has deletes. */
+int ei_data_apply_deletes(duckdb_connection c, struct ei_data_scan *s, struct ei_error *e);
+/* eider_is_live(handle, the file's ordinal, the row's position) */
+int ei_data_register(duckdb_connection c, struct ei_error *e);
+
+#endif
