@@ -1,5 +1,6 @@
 /* One task on one connection: views over its inputs, the stage's SELECT, one exchange file. */
 #include "foundation/base/mem.h"
+#include "storage/source/data_files/data_files.h"
 #include "storage/connector/client.h"
 #include "sql/duck/errors.h"
 #include "sql/duck/exchange/sink.h"
@@ -34,6 +35,7 @@ struct bound_exchange {
 struct bound_table {
     const Eider__V1__TableInput *input;
     const Eider__V1__Split *split;
+    Eider__V1__Split *narrowed;  /* by the keys of joins; owned, or NULL */
     struct cache_lease *cached;  /* its rows come from here, */
     struct ei_duck_table *files; /* or from here, */
     bool is_hot;                 /* or from: */
@@ -190,11 +192,10 @@ static int bind_rows(struct task *t, struct bound_table *b, struct ei_error *e) 
     return rc;
 }
 
-static int bind_table(struct task *t, const Eider__V1__TableInput *in,
-                      const Eider__V1__Split *split, struct ei_error *e) {
+static int bind_split(struct task *t, struct bound_table *b, struct ei_error *e) {
     struct engine *engine = t->engine;
-    struct bound_table *b = &t->tables[t->table_count++];
-    *b = (struct bound_table){.input = in, .split = split};
+    const Eider__V1__TableInput *in = b->input;
+    const Eider__V1__Split *split = b->split;
     if (t->own == NULL)
         b->cached =
             ei_cache_bind(engine->cache, t->connection, in, b->split, 2 * engine->memory_bytes);
@@ -205,6 +206,26 @@ static int bind_table(struct task *t, const Eider__V1__TableInput *in,
     if (t->own == NULL && is_repeatable(t->m->spec))
         b->hot = ei_hot_lease(engine->hot, t->m->spec, in, b->split);
     return bind_rows(t, b, e);
+}
+
+/* One with the keys of joins waits until their inputs are bound. */
+static int bind_table(struct task *t, const Eider__V1__TableInput *in,
+                      const Eider__V1__Split *split, struct ei_error *e) {
+    struct bound_table *b = &t->tables[t->table_count++];
+    *b = (struct bound_table){.input = in, .split = split};
+    return in->n_join_keys > 0 ? 0 : bind_split(t, b, e);
+}
+
+static int bind_narrowed(struct task *t, struct ei_error *e) {
+    for (size_t i = t->table_count; i-- > 0;) {
+        struct bound_table *b = &t->tables[i];
+        if (b->input->n_join_keys == 0)
+            continue;
+        b->split = b->narrowed = ei_split_narrow(t->connection, b->input, b->split);
+        if (stopped(t, e) || bind_split(t, b, e) != 0)
+            return -1;
+    }
+    return 0;
 }
 
 static int each_table(struct task *t,
@@ -291,7 +312,12 @@ static int bind_inputs(struct task *t, struct ei_error *e) {
             continue;
         if (stopped(t, e) || bind_exchange(t, spec->exchanges[i], &t->exchanges[i], e) != 0)
             return -1;
-        if (spec->n_tables == 1 && t->table_count > 0 && strstr(spec->sql, EI_PYTHON_ROWS) == NULL)
+    }
+    if (bind_narrowed(t, e) != 0)
+        return -1;
+    for (size_t i = 0; i < spec->n_exchanges; i++) {
+        if (t->exchanges[i].source != NULL && spec->n_tables == 1 && t->table_count > 0 &&
+            strstr(spec->sql, EI_PYTHON_ROWS) == NULL)
             ei_sieves_add(&t->sieves, t->engine, spec->exchanges[i], t->exchanges[i].source,
                           t->tables[0].files, rows_of(&t->tables[0]));
     }
@@ -468,6 +494,7 @@ static void close_inputs(struct task *t, uint64_t cpu_us) {
         ei_duck_table_close(t->tables[i].files);
         ei_cache_leave(t->engine->cache, t->connection, t->tables[i].cached);
         t->run->may_fill |= ei_hot_leave(t->tables[i].hot, cpu_us);
+        eider__v1__split__free_unpacked(t->tables[i].narrowed, NULL);
     }
 }
 

@@ -2,7 +2,7 @@
 query_sources = files('engine.c', 'host.c', 'memory.c', 'own.c', 'rights.c')
 foreach name : ['binder', 'define', 'describe', 'filename', 'functions', 'hints', 'literals', 'long', 'named', 'pivot',
                 'phantoms', 'plans', 'prepare', 'print', 'readers', 'recall', 'relative', 'rights', 'settings', 'size',
-                'pushdown', 'stand_in', 'syntax', 'views']
+                'pushdown', 'scan_calls', 'scan_paths', 'scans', 'stand_in', 'syntax', 'views']
   query_sources += files('prepare' / name + '.c')
 endforeach
 foreach name : ['alter', 'columns', 'databases', 'dml', 'insert', 'managed', 'names', 'rewrite']
@@ -21,7 +21,7 @@ foreach name : ['connections', 'statements', 'write']
   query_sources += files('remote' / name + '.c')
 endforeach
 foreach name : ['batch', 'calls', 'definition', 'feed', 'feed_files', 'feed_kafka', 'feed_rate', 'feed_socket', 'feed_table',
-                'checkpoint', 'skip',
+                'feed_commits', 'checkpoint', 'skip',
                 'loop', 'sinks', 'statement', 'streaming']
   query_sources += files('stream' / name + '.c')
 endforeach

@@ -58,7 +58,7 @@ struct ei_table_file {
     const struct ei_table_delete *only; /* a vector: no other rows are read; or NULL */
     struct {
         int64_t version, time_ms, ordinal;
-    } commit; /* set by ei_table_changes */
+    } commit; /* set by ei_changes_list */
 };
 
 /* From its statistics or its identity partition. */

@@ -1,5 +1,5 @@
 table_deps = [source_dep, files_dep, plan_dep]
-table_sources = files('table.c')
+table_sources = files('changes.c', 'table.c')
 foreach folder, names : {
   'delta': ['actions', 'cache', 'checkpoint', 'commit', 'definition', 'diff', 'evolve', 'features', 'format', 'history',
             'json', 'load', 'log', 'manifests', 'operation', 'optimize', 'paths', 'procedures', 'properties', 'restore',

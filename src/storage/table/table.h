@@ -152,7 +152,9 @@ struct ei_table_format {
 
 /* The formats: X(name). Each defines ei_format_NAME in its folder. */
 #define EI_TABLE_FORMATS(X)                                                                        \
+    X(delta)                                                                                       \
     X(directory)                                                                                   \
+    X(iceberg)                                                                                     \
     X(manifest)                                                                                    \
     X(model)                                                                                       \
     X(remote)

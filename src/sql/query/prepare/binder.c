@@ -15,6 +15,7 @@
 #include "foundation/os/os.h"
 #include "sql/plan/tree.h"
 #include "storage/text/sql.h"
+#include "sql/query/prepare/scans.h"
 #include "sql/query/prepare/size.h"
 #include "sql/query/catalog/kinds.h"
 
@@ -46,6 +47,7 @@ struct ei_binder {
     struct json_object *template_tree; /* of SELECT 1, to print single expressions */
     struct loaded *tables;
     size_t count, capacity;
+    struct ei_scans scans;
     const struct ei_table_definition *rewritten; /* what EI_REWRITE_TABLE stands for, or NULL */
     bool filename;                               /* the statement speaks of this column */
     bool of_table; /* files are looked at that belong to a table of the catalogue */
@@ -102,6 +104,7 @@ void ei_binder_destroy(struct ei_binder *b) {
         free(b->tables[i].distinct);
     }
     free(b->tables);
+    ei_scans_release(&b->scans);
     json_object_put(b->template_tree);
     ei_buf_release(&b->settings);
     ei_buf_release(&b->owed);
@@ -498,6 +501,27 @@ static int create_stage_input(struct ei_binder *b, const char *name, const struc
     return rc;
 }
 
+struct ei_scans *ei_binder_scans(struct ei_binder *b) {
+    return &b->scans;
+}
+
+void ei_binder_forget(struct ei_binder *b, const char *table) {
+    struct loaded *t = find_loaded(b, ei_arena_printf(b->in->arena, "table %s", table));
+    if (t != NULL)
+        t->key[0] = '\0';
+}
+
+void ei_binder_refresh(struct ei_binder *b) {
+    for (size_t i = 0; i < b->count; i++) {
+        struct loaded *t = &b->tables[i];
+        const struct ei_table_facts *f = t->facts;
+        t->relation = (struct ei_plan_relation){
+            f->label,       t->relation.schema, f->input,        f->splits,
+            f->split_count, f->whole,           f->whole_reason, f->rows,
+            f->bytes,       t->distinct,        f->ranges,       f->apart};
+    }
+}
+
 /* Takes key and facts over. */
 static struct loaded *keep(struct ei_binder *b, char *key, struct ei_table_facts *facts) {
     EI_GROW(b->tables, b->count, b->capacity);
@@ -506,16 +530,7 @@ static struct loaded *keep(struct ei_binder *b, char *key, struct ei_table_facts
     for (size_t i = 0; i < facts->input->n_columns; i++)
         ei_plan_schema_add(&t->relation.schema, facts->input->columns[i]->name,
                            facts->input->columns[i]->type);
-    t->relation.label = facts->label;
-    t->relation.input = facts->input;
-    t->relation.splits = facts->splits;
-    t->relation.split_count = facts->split_count;
-    t->relation.whole = facts->whole;
-    t->relation.whole_reason = facts->whole_reason;
-    t->relation.rows = facts->rows;
-    t->relation.bytes = facts->bytes;
-    t->relation.ranges = facts->ranges;
-    t->relation.apart = facts->apart;
+    ei_binder_refresh(b);
     return t;
 }
 
@@ -530,7 +545,7 @@ static void add_statistics(const struct ei_table_definition *d, struct loaded *t
                 t->distinct[i] = json_object_get_uint64(n);
         t->relation.distinct = t->distinct;
     }
-    if (d->cached)
+    if (d->cached && t->facts->whole->n_parts == 0)
         t->facts->input->cache = ei_strdup(d->key);
     json_object_put(stats);
 }
@@ -544,18 +559,24 @@ static int load_table(struct ei_binder *b, struct json_object *node, struct ei_e
     }
     const struct ei_table_definition *d = NULL;
     bool named = ei_tree_get(node, "function") == NULL;
-    int rc = named ? ei_binder_find(b, ei_tree_str(node, "table_name"), &d, e) : 0;
-    if (rc == 0 && d != NULL)
+    const char *name = ei_tree_str(node, "table_name");
+    int rc =
+        named && (d = ei_scan_definition(b, name)) == NULL ? ei_binder_find(b, name, &d, e) : 0;
+    bool scans =
+        d != NULL && ei_format_is_open(d->format) && ei_tree_str(node, "schema_name")[0] == '\0';
+    if (rc == 0 && scans)
+        rc = ei_scan_load(b, name, d, b->filename, &facts, e);
+    else if (rc == 0 && d != NULL)
         rc = ei_may_select(b->in, d, e);
-    if (rc == 0 && (rc = load_node(b, node, 0, &facts, e)) == 0 && d == NULL)
+    if (rc == 0 && !scans && (rc = load_node(b, node, 0, &facts, e)) == 0 && d == NULL)
         rc = ei_may_load(b->in, node, &facts, &b->looks, e);
     if (rc != 0 || facts == NULL) {
         free(key);
         return rc;
     }
     struct loaded *t = keep(b, key, facts);
-    t->of_catalog =
-        d != NULL || (b->rewritten != NULL && ei_tree_is(node, "table_name", EI_REWRITE_TABLE));
+    t->of_catalog = d != NULL ? !scans || d->name.catalog == NULL
+                              : b->rewritten != NULL && strcmp(name, EI_REWRITE_TABLE) == 0;
     if (d != NULL)
         add_statistics(d, t);
     put_off(b, ei_stand_in_for(node, &t->relation.schema));
@@ -724,42 +745,8 @@ void ei_binder_env(struct ei_binder *b, struct ei_plan_env *env) {
 
 /* ---- catalogue entries ---- */
 
-static void make_absolute(struct json_object *holder, const char *key, const char *directory) {
-    const char *path = ei_tree_str(holder, key);
-    char *absolute = ei_path_absolute(path, directory);
-    json_object_object_add(holder, key, json_object_new_string(absolute));
-    free(absolute);
-}
-
 const struct ei_prepare_input *ei_binder_input(const struct ei_binder *b) {
     return b->in;
-}
-
-void ei_binder_make_absolute(struct ei_binder *b, struct json_object *tree) {
-    if (json_object_is_type(tree, json_type_array))
-        for (size_t i = 0; i < json_object_array_length(tree); i++)
-            ei_binder_make_absolute(b, json_object_array_get_idx(tree, i));
-    if (!json_object_is_type(tree, json_type_object))
-        return;
-    struct json_object *function = json_object_object_get(tree, "function");
-    const char *type = ei_tree_str(tree, "type");
-    (void)ei_relative_home(b, tree);
-    if (strcmp(type, "BASE_TABLE") == 0) {
-        const char *name = ei_tree_str(tree, "table_name");
-        const struct ei_table_definition *d;
-        if (looks_like_file(name) && ei_binder_find(b, name, &d, &(struct ei_error){0}) == 0 &&
-            d == NULL)
-            make_absolute(tree, "table_name", b->in->directory);
-    } else if (strcmp(type, "TABLE_FUNCTION") == 0 && function != NULL &&
-               (ei_table_facts_is_file_function(ei_tree_str(function, "function_name")) ||
-                ei_relative_reads(ei_tree_str(function, "function_name")))) {
-        struct json_object *children = json_object_object_get(function, "children");
-        ei_argument_absolute(json_object_array_get_idx(children, 0), b->in->directory);
-    }
-    json_object_object_foreach(tree, key, child) {
-        (void)key;
-        ei_binder_make_absolute(b, child);
-    }
 }
 
 int ei_binder_absolute(struct ei_binder *b, const char *from, char **out, struct ei_error *e) {
@@ -788,7 +775,10 @@ int ei_binder_absolute(struct ei_binder *b, const char *from, char **out, struct
                 json_object_array_get_idx(json_object_object_get(function, "children"), 0),
                 b->in->directory);
         else
-            make_absolute(table, "table_name", b->in->directory);
+            ei_tree_set_str(
+                table, "table_name",
+                ei_arena_adopt(b->in->arena, ei_path_absolute(ei_tree_str(table, "table_name"),
+                                                              b->in->directory)));
         rc = to_sql(b, tree, &sql, e);
     }
     json_object_put(tree);

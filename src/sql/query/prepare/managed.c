@@ -3,6 +3,7 @@
 #include "sql/query/rights.h"
 #include "foundation/base/mem.h"
 #include "sql/query/catalog/kinds.h"
+#include "sql/query/prepare/scans.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -92,22 +93,33 @@ static int load(const struct ei_prepare_input *in, duckdb_connection *c,
 }
 
 /* Both jobs of a rewrite must see the same rows, also of its source. */
+const struct ei_table_snapshot *ei_managed_current(const struct ei_prepare_input *in,
+                                                   const struct ei_table_definition *d,
+                                                   struct ei_table_snapshot *own,
+                                                   struct ei_error *e) {
+    bool pins = in->rewrite != NULL && in->rewrite->table != NULL &&
+                (d->revision != 0 || d->name.name != NULL); /* uploads have neither */
+    struct ei_table_snapshot *s = pins ? ei_map_get(&in->rewrite->snapshots, d->key) : NULL;
+    if (s != NULL || ei_managed_open(in, d, own, e) != 0)
+        return s;
+    if (!pins)
+        return own;
+    s = memcpy(ei_malloc(sizeof *s), own, sizeof *s);
+    *own = (struct ei_table_snapshot){0};
+    (void)ei_map_put(&in->rewrite->snapshots, d->key, s);
+    return s;
+}
+
 int ei_managed_load(const struct ei_prepare_input *in, duckdb_connection *files,
                     const struct ei_table_definition *d, const struct ei_rewrite *rewrite,
                     struct ei_table_facts **out, struct ei_error *e) {
-    bool pins = in->rewrite != NULL && in->rewrite->table != NULL &&
-                (rewrite != NULL || d->revision != 0); /* uploads have none */
-    struct ei_table_snapshot own, *s = pins ? ei_map_get(&in->rewrite->snapshots, d->key) : NULL;
-    if (s == NULL && ei_managed_open(in, d, s = &own, e) != 0)
+    struct ei_table_snapshot own = {0};
+    const struct ei_table_snapshot *s = ei_managed_current(in, d, &own, e);
+    if (s == NULL)
         return -1;
-    if (pins && s == &own) {
-        s = memcpy(ei_malloc(sizeof own), &own, sizeof own);
-        (void)ei_map_put(&in->rewrite->snapshots, d->key, s);
-    }
     int rc = load(in, files, s, rewrite != NULL && rewrite->found ? &rewrite->files : NULL,
                   rewrite != NULL && !rewrite->found, out, e);
-    if (!pins)
-        ei_table_snapshot_release(s);
+    ei_table_snapshot_release(&own);
     return rc;
 }
 

@@ -5,6 +5,7 @@
 #include "sql/plan/tree.h"
 #include "sql/query/memory.h"
 #include "sql/query/prepare/columns.h"
+#include "sql/query/prepare/scans.h"
 #include "sql/query/prepare/size.h"
 #include "sql/query/remote/remote.h"
 #include "storage/text/sql.h"
@@ -170,6 +171,8 @@ static int parse_query(const struct ei_prepare_input *in, struct ei_binder *b, c
         p->named = ei_strdup(p->text);
         rc = print_again(b, p, e);
     }
+    if (rc == 0 && (rc = ei_scans_expand(b, p->tree, &views, e)) == 0 && views)
+        rc = print_again(b, p, e);
     if (rc == 0 && ei_filename_named(p->text, p->tree))
         ei_binder_want_filename(b);
     if (rc == 0)
@@ -227,6 +230,8 @@ static int plan_anew(struct ei_binder *b, struct parsed *p, bool of_now,
     bool asks = of_now || ei_binder_looks(b) || !has_own_names(p);
     bool binds = asks && describe_parsed(b, p, schema, &own) == 0;
     int rc = of_now ? ei_literals_fix(b, p->tree, e) : 0;
+    if (rc == 0 && of_now) /* only now do its filters have their values */
+        rc = ei_scans_plan(b, p->text, p->tree, e);
     if (rc == 0)
         rc = ei_plan_select(&env, p->text, p->tree, spec, e);
     if (rc != 0) {
@@ -262,6 +267,9 @@ static void plan_work(void *arg) {
 static int plan_parsed(struct ei_binder *b, struct parsed *p, struct ei_plan_schema *schema,
                        Eider__V1__JobSpec **spec, struct ei_error *e) {
     struct ei_memo *memo = ei_binder_input(b)->host->memo;
+    if (ei_binder_scans(b)->count > 0 && !ei_literals_any(b, p->tree) &&
+        ei_scans_plan(b, p->text, p->tree, e) != 0)
+        return -1;
     char *question = ei_plans_question(b, p->text, p->named);
     struct planning w = {.b = b, .p = p, .schema = schema, .spec = spec, .e = e};
     if (!ei_plans_recall(memo, question, schema, spec)) {

@@ -1,11 +1,13 @@
 /* Tells each source that asks for it which columns and rows a stage needs of its table, so that it
  * can narrow the stage's splits (plan_splits in source/source.h). */
-#include "sql/query/engine.h"
+#include "sql/query/prepare/pushdown.h"
 
 #include "foundation/base/arena.h"
 #include "foundation/base/mem.h"
 #include "storage/connector/pairs.h"
 #include "sql/plan/tree.h"
+#include "sql/query/engine.h"
+#include "sql/query/prepare/scans.h"
 #include "storage/source/facts.h"
 #include "storage/text/mentions.h"
 
@@ -38,6 +40,7 @@ static const struct {
  * that is the level before. */
 struct level {
     struct json_object *select, *item;
+    bool only_in_join; /* it is the right side of a semi join, which nothing else can name */
     bool shares_names; /* a join with USING merges columns */
     bool adds_nulls; /* an outer join, here or at a level before, makes rows without the table's */
     struct json_object *conditions[JOINS_MAX]; /* of joins that drop the rows that fail them */
@@ -52,10 +55,16 @@ struct filters {
 struct search {
     struct ei_binder *binder;
     const Eider__V1__TableInput *input;
-    size_t uses; /* of the table, in the stage's text */
+    struct {
+        struct json_object **items;
+        size_t count;
+    } uses;                  /* of the table, in the text */
+    struct json_object *use; /* that the levels lead to */
+    bool typed;              /* the filters become a typed predicate */
+    bool lossy;              /* a condition was left out, or weakened */
     struct level levels[DEPTH_MAX];
     size_t depth;
-    struct ei_arena arena; /* of the filters' values and parts */
+    struct ei_arena *arena; /* of the filters' values and parts */
 };
 
 static bool is_table(const struct search *s, struct json_object *node) {
@@ -94,11 +103,13 @@ static bool find_in_join(struct search *s, struct json_object *join, struct leve
     out->shares_names |= ei_tree_len(ei_tree_get(join, "using_columns")) > 0;
     bool left = find_item(s, ei_tree_get(join, "left"), out, budget);
     if (!left &&
-        (ei_word_in(type, "SEMI ANTI") || !find_item(s, ei_tree_get(join, "right"), out, budget)))
+        (strcmp(type, "ANTI") == 0 || !find_item(s, ei_tree_get(join, "right"), out, budget)))
         return false;
+    out->only_in_join |= !left && strcmp(type, "SEMI") == 0;
+    s->lossy = true;
     out->adds_nulls |= ei_word_in(type, left ? "RIGHT FULL" : "LEFT FULL");
-    if (ei_word_in(type, left ? "INNER RIGHT SEMI" : "INNER LEFT") &&
-        out->condition_count < JOINS_MAX)
+    if (ei_word_in(type, left ? "INNER RIGHT SEMI" : "INNER LEFT SEMI") &&
+        (!out->only_in_join || out->condition_count == 0) && out->condition_count < JOINS_MAX)
         out->conditions[out->condition_count++] = ei_tree_get(join, "condition");
     return true;
 }
@@ -112,7 +123,7 @@ static bool find_item(struct search *s, struct json_object *from, struct level *
         return find_in_join(s, from, out, budget);
     struct json_object *inner = ei_tree_get(ei_tree_get(from, "subquery"), "node");
     out->item = from;
-    return is_table(s, from) ||
+    return from == s->use ||
            (inner != NULL && passes_rows_on(inner) && find_level(s, inner, budget - 1));
 }
 
@@ -127,13 +138,19 @@ static bool find_level(struct search *s, struct json_object *select, size_t budg
     return true;
 }
 
-/* The outermost SELECT that reaches the table comes first. */
 static bool find_uses(void *search, struct json_object *node) {
     struct search *s = search;
-    s->uses += is_table(s, node);
+    if (is_table(s, node))
+        EI_LIST_ADD(s->arena, &s->uses, node);
+    return true;
+}
+
+/* The outermost SELECT that reaches the use comes first. */
+static bool find_levels(void *search, struct json_object *node) {
+    struct search *s = search;
     if (s->depth == 0 && ei_tree_get(node, "from_table") != NULL)
         (void)find_level(s, node, DEPTH_MAX);
-    return true;
+    return s->depth == 0;
 }
 
 static size_t column_of(const struct search *s, size_t level, struct json_object *node);
@@ -143,7 +160,7 @@ static size_t column_named(const struct search *s, size_t level, const char *nam
 static size_t output_named(const struct search *s, size_t level, const char *name) {
     const struct level *l = &s->levels[level];
     struct json_object *list = ei_tree_get(l->select, "select_list");
-    for (size_t i = 0; i < ei_tree_len(list); i++) {
+    for (size_t i = 0; !l->only_in_join && i < ei_tree_len(list); i++) {
         struct json_object *item = ei_tree_at(list, i);
         const char *alias = ei_tree_str(item, "alias");
         if (ei_tree_is(item, "class", "STAR")) {
@@ -177,15 +194,43 @@ static size_t column_named(const struct search *s, size_t level, const char *nam
     return i;
 }
 
+static size_t field_of(const struct search *s, size_t column, const char *name) {
+    if (column == s->input->n_columns || name == NULL)
+        return s->input->n_columns;
+    return column_named(s, 0,
+                        ei_arena_printf(s->arena, "%s" EI_SUBFIELD_MARK "%s",
+                                        s->input->columns[column]->name, name));
+}
+
 /* The table's column that the node names at that level; n_columns if it is anything else. */
 static size_t column_of(const struct search *s, size_t level, struct json_object *node) {
     const struct level *l = &s->levels[level];
     const char *alias = ei_tree_str(l->item, "alias");
-    size_t parts = ei_tree_is_ref(node) ? ei_tree_ref_parts(node) : 0;
-    bool ours = parts == 2 ? strcasecmp(ei_tree_ref_part(node, 0),
-                                        alias[0] != '\0' || level > 0 ? alias : s->input->name) == 0
-                           : parts == 1 && !l->shares_names;
-    return ours ? column_named(s, level, ei_tree_ref_part(node, parts - 1)) : s->input->n_columns;
+    struct json_object *children = ei_tree_get(node, "children");
+    size_t parts = ei_tree_is_ref(node) ? ei_tree_ref_parts(node) : 0, none = s->input->n_columns,
+           i;
+    if (ei_tree_is(node, "function_name", "struct_extract") ||
+        ei_word_in(ei_tree_str(node, "type"), "STRUCT_EXTRACT ARRAY_EXTRACT"))
+        return field_of(s, column_of(s, level, ei_tree_at(children, 0)),
+                        ei_tree_string(ei_tree_at(children, 1)));
+    if (s->typed && (ei_tree_casts_to(node, "BIGINT") || ei_tree_casts_to(node, "INTEGER"))) {
+        i = column_of(s, level, ei_tree_get(node, "child"));
+        return i < none && ei_word_in(s->input->columns[i]->type, "TINYINT SMALLINT INTEGER")
+                   ? i
+                   : none;
+    }
+    size_t qualified =
+        parts >= 2 && strcasecmp(ei_tree_ref_part(node, 0),
+                                 alias[0] != '\0' || level > 0 ? alias : s->input->name) == 0;
+    /* In a join, the a of a.b may be another table. */
+    if (parts == 0 ||
+        (!qualified &&
+         (l->shares_names || (parts > 1 && l->item != ei_tree_get(l->select, "from_table")))))
+        return none;
+    i = column_named(s, level, ei_tree_ref_part(node, qualified));
+    for (size_t k = qualified + 1; k < parts; k++)
+        i = field_of(s, i, ei_tree_ref_part(node, k));
+    return i;
 }
 
 static bool is_constant(struct json_object *node) {
@@ -205,11 +250,28 @@ static void add(struct filters *out, struct ei_scan_filter filter) {
     out->items[out->count++] = filter;
 }
 
+/* A comparison of a timestamp's date bounds the timestamp by midnights, of which a day has two when
+ * the clocks go back. */
+static void add_days(struct search *s, size_t column, const char *op, const char *constants,
+                     struct filters *out) {
+    const char *type = s->input->columns[column]->type;
+    s->lossy = true;
+    for (int upper = 0;
+         s->typed && strncmp(type, "TIMESTAMP", strlen("TIMESTAMP")) == 0 && upper < 2; upper++) {
+        const char *bound = ei_arena_printf(
+            s->arena, "CAST(list_%s(CAST([%s] AS DATE[])) + %d AS %s) - INTERVAL %d HOUR",
+            upper ? "max" : "min", constants, upper, type, !upper);
+        if (ei_word_in(op, upper ? "= IN BETWEEN < <=" : "= IN BETWEEN > >="))
+            add(out, (struct ei_scan_filter){column, upper ? "<" : ">=", bound, bound});
+    }
+}
+
 /* `operands` are the column and then the constants. */
 static void add_comparison(struct search *s, size_t level, const char *op,
                            struct json_object *const *operands, size_t count, struct filters *out) {
     struct ei_buf value = {0}, constants = {0};
-    size_t i = column_of(s, level, operands[0]);
+    bool of_day = ei_tree_casts_to(operands[0], "DATE");
+    size_t i = column_of(s, level, of_day ? ei_tree_get(operands[0], "child") : operands[0]);
     bool list = strstr(op, "IN") != NULL, usable = i < s->input->n_columns && count > 1;
     for (size_t k = 1; usable && k < count; k++) {
         struct ei_error ignored;
@@ -223,10 +285,12 @@ static void add_comparison(struct search *s, size_t level, const char *op,
         free(sql);
     }
     ei_buf_putc(&value, ')');
-    if (usable)
+    if (usable && of_day)
+        add_days(s, i, op, constants.data, out);
+    else if (usable)
         add(out,
-            (struct ei_scan_filter){i, op, ei_arena_strndup(&s->arena, value.data, value.len),
-                                    ei_arena_strndup(&s->arena, constants.data, constants.len)});
+            (struct ei_scan_filter){i, op, ei_arena_strndup(s->arena, value.data, value.len),
+                                    ei_arena_strndup(s->arena, constants.data, constants.len)});
     ei_buf_release(&value);
     ei_buf_release(&constants);
 }
@@ -267,7 +331,7 @@ static struct ei_scan_filter combined(struct search *s, const char *op, struct f
     size_t bytes = parts->count * sizeof *parts->items;
     struct ei_scan_filter all = {.op = op, .part_count = parts->count};
     if (bytes > 0)
-        all.parts = memcpy(ei_arena_alloc(&s->arena, bytes), parts->items, bytes);
+        all.parts = memcpy(ei_arena_alloc(s->arena, bytes), parts->items, bytes);
     free(parts->items);
     return all;
 }
@@ -300,6 +364,7 @@ static void find_filters(struct search *s, size_t level, struct json_object *nod
     struct json_object *range[] = {ei_tree_get(node, "input"), ei_tree_get(node, "lower"),
                                    ei_tree_get(node, "upper")};
     const char *function = ei_tree_len(children) == 2 ? ei_tree_str(node, "function_name") : "";
+    size_t before = out->count;
     for (size_t i = 0; ei_tree_is(node, "type", "CONJUNCTION_AND") && i < ei_tree_len(children);
          i++)
         find_filters(s, level, ei_tree_at(children, i), out);
@@ -322,41 +387,164 @@ static void find_filters(struct search *s, size_t level, struct json_object *nod
         }
     if (ei_tree_is(node, "class", "OPERATOR") || ei_tree_is_ref(node))
         add_test(s, level, node, out);
+    s->lossy |= node != NULL && out->count == before;
 }
 
-static int push_into(struct ei_binder *b, const char *sql, const Eider__V1__TableInput *in,
-                     Eider__V1__Split *const *splits, size_t count, struct ei_buf *notes,
-                     struct ei_error *e) {
-    const struct ei_source *source = ei_source_of_input(in);
-    struct search s = {.binder = b, .input = in};
+/* ---- all uses of a table ---- */
+
+static void begin_search(struct search *s, struct ei_binder *b, struct json_object *tree,
+                         const Eider__V1__TableInput *table) {
+    *s = (struct search){.binder = b, .input = table, .arena = ei_binder_input(b)->arena};
+    ei_tree_walk(tree, find_uses, s);
+}
+
+static void go_to_use(struct search *s, struct json_object *tree, size_t use) {
+    s->use = s->uses.items[use];
+    s->depth = 0;
+    ei_tree_walk(tree, find_levels, s);
+}
+
+/* A level's WHERE, and then the conditions of its joins; each may be NULL. */
+static struct json_object *condition_at(const struct level *l, size_t i) {
+    return i > 0             ? l->conditions[i - 1]
+           : l->only_in_join ? NULL
+                             : ei_tree_get(l->select, "where_clause");
+}
+
+static struct ei_scan_filter filters_of_use(struct search *s) {
     struct filters found = {0};
+    for (size_t i = 0; i < s->depth; i++)
+        for (size_t k = 0; k <= s->levels[i].condition_count; k++)
+            find_filters(s, i, condition_at(&s->levels[i], k), &found);
+    return combined(s, "AND", &found);
+}
+
+size_t ei_filters_find(struct ei_binder *b, struct json_object *tree,
+                       const Eider__V1__TableInput *table, struct ei_scan_request *out,
+                       bool *exact) {
+    struct json_object *root = ei_tree_get(ei_tree_at(ei_tree_get(tree, "statements"), 0), "node");
+    struct filters uses = {0}, any = {0};
+    struct search s;
+    bool filtered = true;
+    begin_search(&s, b, tree, table);
+    s.typed = true;
+    for (size_t i = 0; filtered && i < s.uses.count; i++) {
+        go_to_use(&s, tree, i);
+        add(&uses, filters_of_use(&s));
+        filtered = uses.items[i].part_count > 0;
+    }
+    add(&any, combined(&s, "OR", &uses));
+    *out = (struct ei_scan_request){.input = table,
+                                    .filters = combined(&s, "AND", &any).parts,
+                                    .filter_count = filtered && s.uses.count > 0};
+    *exact = s.uses.count == 1 && !s.lossy && s.depth > 0 && s.levels[s.depth - 1].select == root;
+    return s.uses.count;
+}
+
+/* ---- the keys of joins ---- */
+
+static void put_filter(const struct search *s, const struct ei_scan_filter *f, struct ei_buf *sql) {
+    if (f->value != NULL) {
+        ei_buf_sql_ident(sql, s->input->columns[f->column]->name);
+        ei_buf_printf(sql, " %s %s", f->op, f->value);
+    }
+    for (size_t i = 0; i < f->part_count; i++) {
+        ei_buf_printf(sql, i > 0 ? " %s (" : "%.0s(", f->op);
+        put_filter(s, &f->parts[i], sql);
+        ei_buf_putc(sql, ')');
+    }
+}
+
+/* `theirs` is an expression of `select`. */
+static void add_keys(const struct search *s, size_t column, struct search *other,
+                     struct json_object *select, struct json_object *theirs,
+                     struct ei_options *out) {
+    static const char INTEGERS[] = "TINYINT SMALLINT INTEGER BIGINT";
+    other->depth = 0;
+    if (column == s->input->n_columns || !find_level(other, select, DEPTH_MAX))
+        return;
+    size_t key = column_of(other, other->depth - 1, theirs);
+    if (key == other->input->n_columns ||
+        (other->levels[other->depth - 1].only_in_join && ei_tree_ref_parts(theirs) != 2))
+        return;
+    const Eider__V1__Column *x = s->input->columns[column], *y = other->input->columns[key];
+    if (strcmp(x->type, y->type) != 0 &&
+        !(ei_word_in(x->type, INTEGERS) && ei_word_in(y->type, INTEGERS)))
+        return;
+    const struct ei_scan_filter filter = filters_of_use(other);
+    struct ei_buf sql = {0};
+    ei_buf_printf(&sql, "SELECT %s FROM %s%s", ei_quoted_name(s->arena, y->name),
+                  ei_quoted_name(s->arena, other->input->name),
+                  filter.part_count > 0 ? " WHERE " : "");
+    put_filter(other, &filter, &sql);
+    EI_LIST_ADD(s->arena, out,
+                ((struct ei_option){x->name, ei_arena_adopt(s->arena, ei_buf_steal(&sql))}));
+}
+
+static void find_keys(const struct search *s, size_t level, struct json_object *node,
+                      struct search *other, struct ei_options *out) {
+    struct json_object *children = ei_tree_get(node, "children");
+    struct json_object *sides[] = {ei_tree_get(node, "left"), ei_tree_get(node, "right")};
+    struct json_object *query = ei_tree_get(ei_tree_get(node, "subquery"), "node");
+    for (size_t i = 0; ei_tree_is(node, "type", "CONJUNCTION_AND") && i < ei_tree_len(children);
+         i++)
+        find_keys(s, level, ei_tree_at(children, i), other, out);
+    for (size_t i = 0; ei_tree_is(node, "type", "COMPARE_EQUAL") && i < 2; i++)
+        add_keys(s, column_of(s, level, sides[i]), other, s->levels[level].select, sides[1 - i],
+                 out);
+    if (ei_tree_is(node, "subquery_type", "ANY") &&
+        ei_tree_is(node, "comparison_type", "COMPARE_EQUAL"))
+        add_keys(s, column_of(s, level, ei_tree_get(node, "child")), other, query,
+                 ei_tree_at(ei_tree_get(query, "select_list"), 0), out);
+}
+
+struct ei_options ei_join_keys_find(struct ei_binder *b, struct json_object *tree,
+                                    const Eider__V1__TableInput *table,
+                                    const Eider__V1__TableInput *other) {
+    struct ei_options out = {0};
+    struct search s, o;
+    begin_search(&s, b, tree, table);
+    begin_search(&o, b, tree, other);
+    if (s.uses.count != 1 || o.uses.count != 1)
+        return out;
+    s.typed = o.typed = true;
+    o.use = o.uses.items[0];
+    go_to_use(&s, tree, 0);
+    for (size_t i = 0; i < s.depth; i++)
+        for (size_t k = 0; k <= s.levels[i].condition_count; k++)
+            find_keys(&s, i, condition_at(&s.levels[i], k), &o, &out);
+    return out;
+}
+
+/* ---- the stages of a job ---- */
+
+static int push_into(struct ei_binder *b, struct ei_stage_scan scan, struct ei_error *e) {
+    const Eider__V1__TableInput *in = scan.input;
+    const struct ei_source *source = ei_source_of_input(in);
+    const char *sql = scan.stage->sql;
+    struct search s;
     struct json_object *tree = NULL;
-    struct ei_error ignored;
+    if (in->binding > 0)
+        ei_scan_narrow(b, &scan);
     /* A guess is checked against all of its splits. */
     if (!ei_input_is(in, EI_INPUT_PLANS_SPLITS) || source == NULL || source->plan_splits == NULL ||
         in->guess.len > 0)
         return 0;
-    if (ei_binder_parse(b, sql, &tree, &ignored) == 0)
-        ei_tree_walk(tree, find_uses, &s);
-    for (size_t i = 0; s.uses == 1 && i < s.depth; i++) {
-        find_filters(&s, i, ei_tree_get(s.levels[i].select, "where_clause"), &found);
-        for (size_t k = 0; k < s.levels[i].condition_count; k++)
-            find_filters(&s, i, s.levels[i].conditions[k], &found);
-    }
-    bool *named = ei_calloc(2 * in->n_columns + 1, sizeof *named);
+    (void)ei_binder_parse(b, sql, &tree, &(struct ei_error){0});
+    begin_search(&s, b, tree, in);
+    if (s.uses.count == 1)
+        go_to_use(&s, tree, 0);
+    const struct ei_scan_filter found = filters_of_use(&s);
+    bool *named = ei_arena_calloc(s.arena, 2 * in->n_columns + 1, sizeof *named);
     ei_mentions_find(sql, in, named, named + in->n_columns);
     struct ei_scan_request request = {ei_binder_connection(b),
                                       in,
                                       ei_mentions_all(sql, in->name) ? NULL : named,
-                                      found.items,
-                                      found.count,
-                                      notes};
-    int rc = source->plan_splits(&request, splits, count, e);
-    ei_arena_release(&s.arena);
-    free(found.items);
-    free(named);
+                                      found.parts,
+                                      found.part_count,
+                                      scan.notes};
     json_object_put(tree);
-    return rc;
+    return source->plan_splits(&request, scan.splits, scan.count, e);
 }
 
 static int push_into_all(struct ei_binder *b, const Eider__V1__JobSpec *job, struct ei_buf *notes,
@@ -365,10 +553,15 @@ static int push_into_all(struct ei_binder *b, const Eider__V1__JobSpec *job, str
         const Eider__V1__StageSpec *s = job->stages[i];
         for (size_t k = 0; k < s->n_tables; k++)
             if (strcmp(s->tables[k]->name, s->split_table) == 0 &&
-                push_into(b, s->sql, s->tables[k], s->splits, s->n_splits, notes, e) != 0)
+                push_into(
+                    b, (struct ei_stage_scan){job, s, s->tables[k], s->splits, s->n_splits, notes},
+                    e) != 0)
                 return -1;
         for (size_t k = 0; k < EI_MIN(s->n_whole_tables, s->n_whole_splits); k++)
-            if (push_into(b, s->sql, s->whole_tables[k], &s->whole_splits[k], 1, notes, e) != 0)
+            if (push_into(b,
+                          (struct ei_stage_scan){job, s, s->whole_tables[k], &s->whole_splits[k], 1,
+                                                 notes},
+                          e) != 0)
                 return -1;
     }
     return 0;

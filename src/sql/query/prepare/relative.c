@@ -3,6 +3,7 @@
  * their paths become absolute, and what they say of a file is its name as the user wrote it. */
 #include "sql/query/internal.h"
 #include "sql/plan/tree.h"
+#include "sql/query/prepare/scans.h"
 
 #include "foundation/base/buf.h"
 #include "foundation/base/mem.h"
@@ -234,4 +235,42 @@ int ei_relative_expand(struct ei_binder *b, struct json_object *node, bool *chan
     return READERS[reader].column == NULL || paths.beside + paths.absolute > 0
                ? 0
                : cut_names(b, directory, reader, node, e);
+}
+
+/* ---- stored queries ---- */
+
+static void make_absolute(struct json_object *holder, const char *key, const char *directory) {
+    const char *path = ei_tree_str(holder, key);
+    char *absolute = ei_path_absolute(path, directory);
+    json_object_object_add(holder, key, json_object_new_string(absolute));
+    free(absolute);
+}
+
+void ei_binder_make_absolute(struct ei_binder *b, struct json_object *tree) {
+    if (json_object_is_type(tree, json_type_array))
+        for (size_t i = 0; i < json_object_array_length(tree); i++)
+            ei_binder_make_absolute(b, json_object_array_get_idx(tree, i));
+    if (!json_object_is_type(tree, json_type_object))
+        return;
+    struct json_object *function = json_object_object_get(tree, "function");
+    const char *type = ei_tree_str(tree, "type");
+    (void)ei_relative_home(b, tree);
+    if (function != NULL)
+        ei_scan_make_absolute(b, function);
+    if (strcmp(type, "BASE_TABLE") == 0) {
+        const char *name = ei_tree_str(tree, "table_name");
+        const struct ei_table_definition *d;
+        if (strpbrk(name, "./*") != NULL &&
+            ei_binder_find(b, name, &d, &(struct ei_error){0}) == 0 && d == NULL)
+            make_absolute(tree, "table_name", ei_binder_input(b)->directory);
+    } else if (strcmp(type, "TABLE_FUNCTION") == 0 && function != NULL &&
+               (ei_table_facts_is_file_function(ei_tree_str(function, "function_name")) ||
+                ei_relative_reads(ei_tree_str(function, "function_name")))) {
+        struct json_object *children = json_object_object_get(function, "children");
+        ei_argument_absolute(json_object_array_get_idx(children, 0), ei_binder_input(b)->directory);
+    }
+    json_object_object_foreach(tree, key, child) {
+        (void)key;
+        ei_binder_make_absolute(b, child);
+    }
 }

@@ -2,6 +2,7 @@
 #include "sql/query/stream/internal.h"
 
 #include "foundation/base/mem.h"
+#include "sql/query/prepare/scans.h"
 #include "storage/source/source.h"
 
 #include <errno.h>
@@ -80,6 +81,8 @@ int ei_feed_choose(struct ei_feed *f, struct ei_error *e) {
     const struct ei_source *source = ei_source_of_function(call->function);
     if (call->function[0] == '\0')
         f->kind = call->arguments[0].is_string ? &ei_feed_files : &ei_feed_table;
+    else if (ei_scan_is_function(call->function))
+        f->kind = &ei_feed_commits;
     else if (strcmp(call->function, "read_kafka") == 0)
         f->kind = &ei_feed_kafka;
     else if (strcmp(call->function, "rate") == 0)
@@ -93,6 +96,9 @@ int ei_feed_choose(struct ei_feed *f, struct ei_error *e) {
                        "%s() cannot be read as a stream: files, tables, read_kafka(), socket() and "
                        "rate() can",
                        call->function);
-    return ei_feed_only(f, &f->source->options, f->kind->options, e) == 0 ? f->kind->check(f, e)
-                                                                          : -1;
+    if ((f->kind == &ei_feed_table && ei_feed_choose_table(f, e) != 0) ||
+        (f->kind->options != NULL &&
+         ei_feed_only(f, &f->source->options, f->kind->options, e) != 0))
+        return -1;
+    return f->kind->check(f, e);
 }

@@ -31,7 +31,7 @@ struct ei_feed_step {
 
 struct ei_feed;
 struct ei_feed_kind {
-    const char *const *options; /* of stream(); ends with NULL */
+    const char *const *options; /* of stream(); ends with NULL. NULL: `check` knows them */
     /* Checks the options. If the query only is checked, nothing follows but close. */
     int (*check)(struct ei_feed *f, struct ei_error *e);
     int (*open)(struct ei_feed *f, const char *committed, struct ei_error *e);
@@ -43,7 +43,7 @@ struct ei_feed_kind {
     void (*close)(struct ei_feed *f);                      /* or NULL; its state is freed anyway */
 };
 extern const struct ei_feed_kind ei_feed_files, ei_feed_kafka, ei_feed_rate, ei_feed_socket,
-    ei_feed_table;
+    ei_feed_table, ei_feed_commits;
 
 struct ei_feed {
     const struct ei_feed_kind *kind;
@@ -71,6 +71,9 @@ int ei_feed_only(const struct ei_feed *f, const struct ei_stream_call *call,
 int ei_feed_start(const struct ei_feed *f, struct ei_buf *text, struct ei_error *e);
 /* The number behind `key` in an offset, or `missing`. */
 int64_t ei_feed_offset(const char *offset, const char *key, int64_t missing);
+
+/* feed_commits.c: sets the kind of a source that is the name of a table. */
+int ei_feed_choose_table(struct ei_feed *f, struct ei_error *e);
 
 /* feed_files.c: about the batch that is not committed. False for other kinds of sources. */
 bool ei_feed_has_file(const struct ei_feed *f, const char *path);

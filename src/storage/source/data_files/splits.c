@@ -160,12 +160,24 @@ static int describe_split(const struct planning *p, Eider__V1__Split *split, siz
     return 0;
 }
 
+/* A statement may plan several queries over one table. */
+static void forget_files(struct ei_table_facts *f) {
+    for (size_t i = 0; i < f->split_count; i++)
+        eider__v1__split__free_unpacked(f->splits[i], NULL);
+    free(f->splits);
+    free(f->ranges);
+    free(f->input->layout.data);
+    *f = (struct ei_table_facts){f->label, f->input, .whole = f->whole,
+                                 .hides_filename = f->hides_filename};
+}
+
 int ei_data_files_plan(const struct ei_data_plan *plan, struct ei_table_facts *facts,
                        struct ei_map *by_path, struct ei_error *e) {
     struct planning p = {plan,
                          {.want_splits = plan->slots, .out = facts},
                          ei_calloc(plan->count + 1, sizeof(void *))};
     int rc = 0;
+    forget_files(facts);
     ei_data_layout_encode(facts->input, plan->columns, plan->mapping);
     for (size_t i = 0; rc == 0 && i < plan->count; i++)
         if (ei_table_file_match(plan->filter, &plan->files[i]) != EI_MATCH_NONE)
