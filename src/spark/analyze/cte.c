@@ -1,5 +1,6 @@
 /* WITH. A CTE is analyzed once, and each use reads it under new ids. */
 #include "spark/analyze/internal.h"
+#include "spark/io/snapshots.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -175,6 +176,8 @@ const struct ei_rel *ei_analyze_table(struct ei_compiler *c, const struct ei_rel
     (void)input;
     if (bound == NULL)
         return ei_lookup_table(c, rel);
+    if (rel->table.version != NULL || rel->table.time != NULL)
+        return ei_no_time_travel(c, rel->table.name);
     if (bound->rel == NULL)
         return ei_analysis_error(c, "INVALID_RECURSIVE_CTE",
                                  "The recursive CTE `%s` must be a UNION ALL whose first part does "

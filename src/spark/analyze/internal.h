@@ -65,6 +65,9 @@ struct ei_rel *ei_resolved(struct ei_compiler *c, enum ei_rel_kind kind,
 struct ei_attributes ei_attributes_copy(struct ei_compiler *c, struct ei_attributes list);
 struct ei_attribute ei_attribute_new(struct ei_compiler *c, const char *name,
                                      const struct ei_spark_type *type, bool nullable);
+/* Adds it to the scope's input. *place is that of its name among the parts. 1: there is none. */
+int ei_find_metadata_column(struct ei_compiler *c, struct ei_scope *scope, struct ei_strings parts,
+                            struct ei_attribute *column, size_t *place);
 /* Among the columns and the hidden ones; NULL if it is not there. */
 const struct ei_attribute *ei_find_column(const struct ei_rel *rel, uint32_t id);
 struct ei_exprs ei_all_columns(struct ei_compiler *c, const struct ei_rel *rel);

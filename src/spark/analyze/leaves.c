@@ -1,5 +1,6 @@
 /* VALUES, range() and the other table functions. */
 #include "spark/analyze/internal.h"
+#include "spark/io/snapshots.h"
 #include "spark/udf/udf.h"
 
 #include <strings.h>
@@ -139,7 +140,8 @@ const struct ei_rel *ei_analyze_table_function(struct ei_compiler *c, const stru
         return NULL;
     if (call->call.qualifier.count == 0 && strcasecmp(call->call.name, "range") == 0)
         return range_of(c, call->args);
-    if ((rc = ei_lookup_table_function(c, call, &input)) != 1)
+    if ((rc = ei_lookup_table_function(c, call, &input)) != 1 ||
+        (rc = ei_read_table_changes(c, call, &input)) != 1)
         return rc == 0 ? input : NULL;
     return ei_analysis_error(c, "UNRESOLVABLE_TABLE_VALUED_FUNCTION",
                              "Could not resolve `%s` to a table-valued function", call->call.name);

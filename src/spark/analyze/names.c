@@ -447,6 +447,10 @@ const struct ei_expr *ei_resolve_name(struct ei_compiler *c, const struct ei_exp
     int rc = ref->has_plan_id ? 1 : in_variables(c, ref->parts, &found);
     if (rc == 1)
         rc = ei_find_in_scope(c, scope, ref, &found);
+    struct ei_attribute metadata;
+    size_t place;
+    if (rc == 1 && (rc = ei_find_metadata_column(c, scope, ref->parts, &metadata, &place)) == 0)
+        rc = read_column(c, &metadata, ref->parts, place, &found);
     if (rc == 1 && ref->or_call)
         return ei_resolve(c, ei_expr_call(c, ref->parts.items[0], (struct ei_exprs){0}));
     if (rc == 1)

@@ -2,6 +2,7 @@
 #include "spark/commands/commands.h"
 
 #include "foundation/base/mem.h"
+#include "spark/io/snapshots.h"
 #include "spark/streaming/streaming.h"
 
 #include <json-c/json.h>
@@ -102,6 +103,8 @@ struct ei_column_definitions ei_columns_of_rows(struct ei_compiler *c, const str
 /* The columns are those that the table has now. A declared type counts only if it fits, since
  * `eider sql` may have changed the table. */
 static const struct ei_rel *scan(struct ei_compiler *c, struct ei_object *o) {
+    if (o->kind == EI_OBJECT_MANAGED && ei_format_is_open(o->format))
+        return ei_read_snapshot(c, o, NULL, (struct ei_options){0}, false);
     ei_source_add(c, &c->sources, EI_SPARK_SOURCE_TABLE, o->key);
     if (o->location != NULL)
         ei_source_add(c, &c->sources, EI_SPARK_SOURCE_PATH, o->location);
@@ -223,10 +226,15 @@ const struct ei_rel *ei_read_object(struct ei_compiler *c, struct ei_object *o) 
                                  ei_object_title(c, o));
     bool has_text = o->view != NULL || (o->kind == EI_OBJECT_VIEW && o->text != NULL);
     const struct ei_rel *rows = has_text ? read_view(c, o) : scan(c, o);
+    if (rows != NULL && has_text)
+        o->columns = ei_columns_of_rows(c, rows);
+    return ei_qualify_rows(c, o, rows);
+}
+
+const struct ei_rel *ei_qualify_rows(struct ei_compiler *c, const struct ei_object *o,
+                                     const struct ei_rel *rows) {
     if (rows == NULL)
         return NULL;
-    if (has_text)
-        o->columns = ei_columns_of_rows(c, rows);
     struct ei_rel *named = ei_rel_alias(c, rows, o->name, (struct ei_strings){0});
     if (o->view == NULL)
         EI_APPEND(c, &named->alias.qualifier, ei_object_catalog(o));
@@ -240,6 +248,8 @@ const struct ei_rel *ei_read_object(struct ei_compiler *c, struct ei_object *o) 
 
 static const struct ei_rel *read_files(struct ei_compiler *c, const struct ei_rel *table) {
     struct ei_rel *read = ei_rel_new(c, EI_REL_READ, NULL);
+    if (table->table.version != NULL || table->table.time != NULL)
+        return ei_no_time_travel(c, table->table.name);
     read->read.format = table->table.name.items[0];
     read->read.paths = ei_strings_of(c, table->table.name.items[1]);
     read->read.options = table->table.options;
@@ -266,9 +276,10 @@ static const struct ei_rel *read_named(struct ei_compiler *c, const struct ei_re
     if (name.count == 2 && strpbrk(name.items[1], "/.") != NULL &&
         !ei_format_is_open(name.items[0]))
         return read_files(c, table);
-    struct ei_object *o = ei_find_table(c, name);
-    if (o == NULL)
-        return NULL;
+    struct ei_object *o;
+    const struct ei_rel *rows = NULL;
+    if (ei_read_snapshot_name(c, table, &o, &rows) != 1)
+        return rows;
     if (o->kind == EI_OBJECT_MISSING && name.count == 2 && !o->database_exists &&
         ei_file_format_find(name.items[0]) != EI_FILE_FORMATS)
         return read_files(c, table);

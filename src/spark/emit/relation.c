@@ -32,6 +32,9 @@ static int scan(struct ei_compiler *c, const struct ei_rel *rel, struct ei_block
         ei_slot_set(c, rel->columns.items[i].id, rel->scan.sql.items[i], EI_SLOT_PLAIN);
         confusable |= looks_like_an_id(rel->scan.sql.items[i]);
     }
+    for (size_t i = 0; i < rel->scan.metadata.count; i++)
+        ei_slot_set(c, rel->scan.metadata.items[i].id, rel->scan.sql.items[rel->columns.count + i],
+                    EI_SLOT_PLAIN);
     if (confusable || rel->input != NULL)
         (void)ei_block_wrap(c, b);
     return 0;

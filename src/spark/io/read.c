@@ -5,6 +5,7 @@
 #include "sql/runtime/files/infer.h"
 #include "sql/runtime/files/schema.h"
 #include "spark/io/connectors.h"
+#include "spark/io/snapshots.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -135,6 +136,8 @@ static const struct ei_rel *files(struct ei_compiler *c, const struct ei_rel_rea
 const struct ei_rel *ei_analyze_read(struct ei_compiler *c, const struct ei_rel *rel) {
     const struct ei_rel_read *read = &rel->read;
     const struct ei_spark_type *schema = read->schema_type;
+    if (ei_format_is_open(ei_io_format(c, read->format)))
+        return ei_read_snapshot_path(c, read);
     if (read->schema != NULL)
         schema = ei_type_keep(c->arena, ei_spark_schema_read(c->arena, read->schema));
     if (schema != NULL && schema->kind != EI_SPARK_STRUCT)

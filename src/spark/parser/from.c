@@ -114,11 +114,23 @@ static const struct ei_rel *parse_watermark(struct ei_parser *p, const struct ei
     return rel;
 }
 
-static bool sees_time_travel(const struct ei_parser *p) {
+static void parse_time_travel(struct ei_parser *p, struct ei_rel *table) {
+    const char **last = &table->table.name.items[table->table.name.count - 1];
+    if (ei_sees(p, "CHANGES FROM"))
+        ei_parser_refuse(p, "CHANGES FROM");
+    if (ei_accept(p, "@"))
+        *last = ei_format(p->c, "%s@%s", *last, ei_text_since(p, ei_advance(p)));
     const struct ei_token *t = p->at + ei_sees(p, "FOR");
-    return ei_sees(p, "@") || ei_sees(p, "CHANGES FROM") ||
-           (ei_token_in(t, "VERSION TIMESTAMP SYSTEM_VERSION SYSTEM_TIME") &&
-            ei_tokens_are(t + 1, "AS OF"));
+    if (!ei_token_in(t, "VERSION TIMESTAMP SYSTEM_VERSION SYSTEM_TIME") ||
+        !ei_tokens_are(t + 1, "AS OF"))
+        return;
+    p->at = t + 3;
+    if (ei_token_in(t, "TIMESTAMP SYSTEM_TIME"))
+        table->table.time = ei_parse_value(p);
+    else if (p->at->kind == EI_TOKEN_STRING)
+        table->table.version = ei_parse_string(p);
+    else
+        table->table.version = ei_format(p->c, "%lld", (long long)ei_parse_integer(p));
 }
 
 static const struct ei_rel *parse_unnest(struct ei_parser *p) {
@@ -154,8 +166,8 @@ static const struct ei_rel *named_table(struct ei_parser *p) {
         ei_parser_fail(p, "INVALID_IDENTIFIER",
                        "The unquoted identifier %s-%s is invalid and must be back quoted.",
                        name.items[name.count - 1], p->at[1].text);
-    if (sees_time_travel(p))
-        ei_parser_refuse(p, "Time travel (VERSION AS OF, TIMESTAMP AS OF)");
+    if (!p->failed)
+        parse_time_travel(p, table);
     if (ei_sees(p, "WITH (") && ei_accept(p, "WITH"))
         table->table.options = ei_parse_properties(p);
     return table;

@@ -3,7 +3,7 @@
 #include "spark/streaming/streaming.h"
 
 #include "spark/analyze/internal.h"
-#include "spark/io/io.h"
+#include "spark/io/snapshots.h"
 #include "sql/stream/progress.h"
 
 #include <stdlib.h>
@@ -110,9 +110,9 @@ static struct ei_options without_offsets(struct ei_compiler *c, struct ei_option
 
 const struct ei_rel *ei_analyze_stream_read(struct ei_compiler *c, const struct ei_rel *rel) {
     const struct ei_rel_read *read = &rel->read;
-    const char *format = read->format != NULL && read->format[0] != '\0'
-                             ? read->format
-                             : ei_compiler_setting(c, "spark.sql.sources.default");
+    const char *format = ei_io_format(c, read->format);
+    if (ei_format_is_open(format))
+        return ei_read_snapshot_path(c, read);
     if (strcasecmp(format, "socket") == 0)
         return lines(c, read);
     if (strcasecmp(format, "rate") == 0)
@@ -121,10 +121,11 @@ const struct ei_rel *ei_analyze_stream_read(struct ei_compiler *c, const struct 
         return rate_per_batch(c, read);
     enum ei_file_format known = ei_file_format_find(format);
     if (known == EI_FILE_FORMATS && strcasecmp(format, "kafka") != 0)
-        return ei_unsupported(c,
-                              "The format \"%s\" is not a streaming source: files, kafka, socket "
-                              "and rate are",
-                              format);
+        return ei_unsupported(
+            c,
+            "The format \"%s\" is not a streaming source: files, delta, iceberg, kafka, socket "
+            "and rate are",
+            format);
     if (known != EI_FILE_FORMATS && known != EI_FILE_TEXT &&
         (read->schema == NULL || read->schema[0] == '\0') &&
         !ei_compiler_flag(c, "spark.sql.streaming.schemaInference"))

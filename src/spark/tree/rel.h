@@ -229,6 +229,8 @@ struct ei_rel {
             struct ei_strings name;
             struct ei_options options;
             bool streaming;
+            const char *version;        /* VERSION AS OF, or NULL */
+            const struct ei_expr *time; /* TIMESTAMP AS OF, or NULL */
         } table;
         struct ei_rel_read read;
         struct {
@@ -328,6 +330,7 @@ struct ei_rel {
             struct ei_strings sql; /* what each column is in a SELECT from it */
             bool of_files;         /* it has the column `filename` */
             bool of_values;        /* its rows are in its SQL */
+            struct ei_attributes metadata; /* may become hidden columns; they follow in `sql` */
         } scan;
         struct {
             int64_t start, end, step, partitions;

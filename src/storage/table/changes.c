@@ -229,7 +229,8 @@ static int find_end(const struct walk *w, struct ei_table_log *log, struct ei_er
             return 0;
         }
     }
-    if (o->last_version.given && o->last_version.value > w->s->version)
+    if (o->last_version.given && o->last_version.value > w->s->version &&
+        w->s->version <= INT32_MAX) /* a counter, not an id */
         return 0;
     if (o->last_ms.given && o->last_ms.value >= o->first_ms.value && o->first_ms.given)
         return 1; /* both times lie between two commits */
