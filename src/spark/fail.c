@@ -9,10 +9,8 @@
 #define SENTENCE_BYTES 1200
 enum { GRPC_DENIED = 7, GRPC_INTERNAL = 13, GRPC_UNAUTHENTICATED = 16 };
 
-static const struct {
-    const char *condition, *state, *class;
-} CONDITIONS[] = {
-#define X(name, condition, state, class) {condition, state, class},
+static const char *const CLASSES[] = {
+#define X(name, condition, state, class) class,
     EI_CONDITIONS(X)
 #undef X
 };
@@ -68,6 +66,18 @@ void ei_spark_fail_from(struct ei_spark_fail *f, const struct ei_error *e) {
         [EI_EXISTS] = EI_SPARK_FAIL_EXISTS,
         [EI_CANCELLED] = EI_SPARK_FAIL_CANCELLED,
         [EI_OUTCOME_UNKNOWN] = EI_SPARK_FAIL_IN_DOUBT,
+        [EI_USAGE] = EI_SPARK_FAIL_INPUT,
+        [EI_INVALID] = EI_SPARK_FAIL_INPUT,
+        [EI_OUT_OF_MEMORY] = EI_SPARK_FAIL_MEMORY,
+        [EI_NO_SPACE] = EI_SPARK_FAIL_DISK_FULL,
+        [EI_IO] = EI_SPARK_FAIL_IO,
+        [EI_CORRUPT] = EI_SPARK_FAIL_IO,
+        [EI_LIMIT] = EI_SPARK_FAIL_LIMIT_REACHED,
+        [EI_UNREACHABLE] = EI_SPARK_FAIL_UNREACHABLE,
+        [EI_NOT_LEADER] = EI_SPARK_FAIL_UNREACHABLE,
+        [EI_TIMEOUT] = EI_SPARK_FAIL_TIMEOUT,
+        [EI_LOST] = EI_SPARK_FAIL_LOST,
+        [EI_INPUT_LOST] = EI_SPARK_FAIL_LOST,
     };
     enum ei_spark_condition c = (enum ei_spark_condition)e->condition;
     const char *sentence = NULL;
@@ -81,6 +91,8 @@ void ei_spark_fail_from(struct ei_spark_fail *f, const struct ei_error *e) {
         (void)ei_spark_fail(f, c, "%s", sentence);
     else if (c != EI_SPARK_FAIL_INTERNAL)
         (void)ei_spark_fail(f, c, "%.*s", ei_error_sentence_length(e), e->text);
+    else if (e->condition != EI_CONDITION_INTERNAL && e->code == EI_INVALID)
+        (void)ei_spark_fail(f, c, "%s", e->text);
     else
         (void)ei_spark_fail(f, (size_t)e->code < EI_ARRAY_LEN(CODES) ? CODES[e->code] : c, "%s",
                             e->text);
@@ -93,17 +105,17 @@ unsigned ei_spark_fail_status(const struct ei_spark_fail *f) {
 }
 
 static const char *name_of(const struct ei_spark_fail *f) {
-    return f->name != NULL ? f->name : CONDITIONS[f->condition].condition;
+    return f->name != NULL ? f->name : ei_condition_name((enum ei_condition)f->condition);
 }
 
 /* Conditions that differ only after the dot have the same SQLSTATE. */
 static const char *state_of(const struct ei_spark_fail *f) {
     size_t n = f->name != NULL ? strcspn(f->name, ".") : 0;
-    for (size_t i = 0; n > 0 && i < EI_ARRAY_LEN(CONDITIONS); i++)
-        if (strncmp(CONDITIONS[i].condition, f->name, n) == 0 &&
-            strcspn(CONDITIONS[i].condition, ".") == n)
-            return CONDITIONS[i].state;
-    return CONDITIONS[f->condition].state;
+    for (unsigned i = 0; n > 0 && i < EI_ARRAY_LEN(CLASSES); i++)
+        if (strncmp(ei_condition_name(i), f->name, n) == 0 &&
+            strcspn(ei_condition_name(i), ".") == n)
+            return ei_condition_sqlstate(i);
+    return ei_condition_sqlstate((enum ei_condition)f->condition);
 }
 
 /* Clients take 8 kB of headers, this text in two forms, and only as valid UTF-8. */
@@ -139,7 +151,7 @@ static void put_pair(struct ei_buf *info, const char *key, const char *value) {
 /* By this Python finds its class. */
 static void put_info(const struct ei_spark_fail *f, struct ei_buf *status) {
     struct ei_buf any = {0}, info = {0}, classes = {0};
-    const char *class = CONDITIONS[f->condition].class;
+    const char *class = CLASSES[f->condition];
     ei_pb_put_text(&info, 1, class);
     ei_pb_put_text(&info, 2, "org.apache.spark");
     /* The client knows the class that Spark's own one is a kind of. */

@@ -90,6 +90,29 @@ static void test_long_errors(void **state) {
     ei_buf_release(&details);
 }
 
+static void test_only_our_own_faults_are_internal_errors(void **state) {
+    static const struct {
+        enum ei_code code;
+        enum ei_condition condition;
+        const char *message;
+    } CASES[] = {
+        {EI_NO_SPACE, EI_CONDITION_INTERNAL, "[DISK_FULL] x. SQLSTATE: 53100"},
+        {EI_INVALID, EI_CONDITION_INTERNAL, "[INVALID_INPUT] x. SQLSTATE: 22000"},
+        {EI_INVALID, EI_CONDITION_ENGINE_BINDING, "[INTERNAL_ERROR] x. SQLSTATE: XX000"},
+        {EI_INTERNAL, EI_CONDITION_INTERNAL, "[INTERNAL_ERROR] x. SQLSTATE: XX000"},
+    };
+    for (size_t i = 0; i < EI_ARRAY_LEN(CASES); i++) {
+        struct ei_error e;
+        struct ei_spark_fail f;
+        struct ei_buf text = {0};
+        (void)ei_fail_as(&e, CASES[i].code, CASES[i].condition, "x");
+        ei_spark_fail_from(&f, &e);
+        ei_spark_fail_message(&f, &text);
+        assert_string_equal(text.data, CASES[i].message);
+        ei_buf_release(&text);
+    }
+}
+
 /* Blocks of program, plan, answer and an empty line. */
 static void test_recorded_programs(void **state) {
     (void)state;
@@ -232,6 +255,7 @@ int main(int argc, char **argv) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_catalog_is_called_directly),
         cmocka_unit_test(test_long_errors),
+        cmocka_unit_test(test_only_our_own_faults_are_internal_errors),
         cmocka_unit_test(test_recorded_programs),
         cmocka_unit_test(test_damaged_plans_are_refused),
         cmocka_unit_test(test_depth_has_a_limit),

@@ -30,7 +30,7 @@ def shape(type):
 def difference(spark, eider):
     """The worst way in which they differ, or None."""
     if "error" in spark or "error" in eider:
-        if "INTERNAL_ERROR" in eider.get("error", ""):
+        if any(vague in eider.get("error", "") for vague in ("INTERNAL_ERROR", "[INVALID_INPUT]")):
             return "internal"
         return None if "error" in spark and "error" in eider else "answered" if "error" in spark else "refused"
     names, types, nulls = (zip(ours, theirs) for ours, theirs in zip(zip(*spark["columns"]), zip(*eider["columns"])))

@@ -154,7 +154,8 @@ def verdict(spark, sql, schema, output):
         return compare(frame, schema, output) if is_query else "done", ""
     except Exception as error:  # the client has many classes of them
         refusal = "rejected" if fails else "refused" if is_query else "undone"
-        return "internal" if "INTERNAL_ERROR" in str(error) else refusal, str(error)[:300]
+        vague = "INTERNAL_ERROR" in str(error) or "[INVALID_INPUT]" in str(error)
+        return "internal" if vague else refusal, str(error)[:300]
 
 
 def replay(address, folder, name):
