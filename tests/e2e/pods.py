@@ -7,6 +7,7 @@ import functools
 import gzip
 import hashlib
 import http.client
+import http.server
 import io
 import json
 import os
@@ -300,3 +301,25 @@ class Load:
         self.stopped.set()
         for thread in self.threads:
             thread.join()
+
+
+@contextlib.contextmanager
+def registry(files):
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            media, body = files.get(self.path, ("text/plain", b""))
+            self.send_response(200 if body else 404)
+            self.send_header("Content-Type", media)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()

@@ -3,15 +3,13 @@
 import contextlib
 import functools
 import gzip
-import http.server
 import itertools
 import json
 import os
-import threading
 
 from harness import Skip, main, one_sentence, run, temporary
-from pods import (Kubectl, digest, need_containers, pod, private_network, registry_files, wait_for_pods, web_image,
-                  web_image_parts)
+from pods import (Kubectl, digest, need_containers, pod, private_network, registry, registry_files, wait_for_pods,
+                  web_image, web_image_parts)
 
 CLUSTER = None
 DOCKER = "application/vnd.docker."
@@ -67,28 +65,6 @@ def users():
     admin("hadoop", "fs", "-mkdir", "/images")
     admin("hadoop", "fs", "-chmod", "1777", "/images")
     return admin, User("anna"), User("ben")
-
-
-@contextlib.contextmanager
-def registry(files):
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            media, body = files.get(self.path, ("text/plain", b""))
-            self.send_response(200 if body else 404)
-            self.send_header("Content-Type", media)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, *_):
-            pass
-
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield f"127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
 
 
 def test_an_image_serves_its_owner_until_it_is_shared():

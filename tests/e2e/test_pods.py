@@ -6,7 +6,6 @@ import concurrent.futures
 import contextlib
 import functools
 import http.client
-import http.server
 import json
 import os
 import shutil
@@ -30,6 +29,7 @@ from pods import (
     pods_of,
     private_network,
     program,
+    registry,
     registry_files,
     service,
     wait_for_pods,
@@ -442,28 +442,12 @@ def test_a_pod_has_only_its_owners_rights():
 
 def test_images_are_loaded_pulled_and_missed():
     cluster, kubectl = shared()
-    files = registry_files("team/web", "7", "7")
-
-    class Registry(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            media, body = files.get(self.path, ("text/plain", b""))
-            self.send_response(200 if body else 404)
-            self.send_header("Content-Type", media)
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, *_):
-            pass
-
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Registry) as registry:
-        threading.Thread(target=registry.serve_forever, daemon=True).start()
+    with registry(registry_files("team/web", "7", "7")) as address:
         kubectl.apply(
-            pod("pulled", container(image=f"127.0.0.1:{registry.server_port}/team/web:7", ports=PORT_80)),
+            pod("pulled", container(image=f"{address}/team/web:7", ports=PORT_80)),
             pod("missing", container(image="team/other:2", ports=PORT_80)),
         )
         assert get(*address_of(wait_for_pods(cluster, "pulled", 1)[0])) == ["pulled", "7"]
-        registry.shutdown()
     wait_for_pods(cluster, "missing", 1, waits_with("ErrImagePull"))
     assert "`eider image load FILE --name team/other:2`" in cluster.cli("why", "pod/missing").stdout
     archive = web_image("2", "team/other:2", user="web")

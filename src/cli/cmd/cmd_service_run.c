@@ -52,15 +52,6 @@ static int call(const struct ei_cli_service *s, const char *method, enum object 
 
 /* ---- waiting ---- */
 
-/* The scheduler's message says that all workers lack root or programs for containers. */
-static bool no_worker_runs_containers(const char *message) {
-    unsigned long nodes = strncmp(message, "0/", 2) == 0 ? strtoul(message + 2, NULL, 10) : 0;
-    char *words = ei_asprintf(": %lu node(s): containers need ", nodes);
-    bool none = strstr(message, words) != NULL;
-    free(words);
-    return none;
-}
-
 /* A replica that started after the change and will not get ready by itself, or NULL. */
 static json_object *failing_pod(json_object *summary, json_object *earlier) {
     static const char STATES[] =
@@ -68,7 +59,7 @@ static json_object *failing_pod(json_object *summary, json_object *earlier) {
         "CreateContainerConfigError\0CreateContainerError\0RunContainerError\0";
     EI_DOC_EACH(pod, summary, "pods")
         if ((ei_kube_list_has(STATES, ei_doc_text(pod, "status")) ||
-             no_worker_runs_containers(ei_doc_text(pod, "message"))) &&
+             ei_doc_flag(pod, "lacks_runtime")) &&
             ei_doc_find(earlier, "pods", "name", ei_doc_text(pod, "name")) == NULL)
             return pod;
     return NULL;

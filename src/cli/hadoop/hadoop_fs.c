@@ -113,8 +113,7 @@ bool ei_fs_given(const struct ei_fs *f, const char *option) {
 }
 
 int ei_fs_failed(struct ei_fs *f) {
-    if (strstr(f->e.text, strerror(EPIPE)) != NULL && f->store.replicated != NULL &&
-        signal(SIGPIPE, SIG_DFL) != SIG_ERR &&
+    if (f->e.code == EI_IO && f->store.replicated != NULL && signal(SIGPIPE, SIG_DFL) != SIG_ERR &&
         poll(&(struct pollfd){STDOUT_FILENO, 0, 0}, 1, 0) > 0)
         (void)raise(SIGPIPE); /* who read it has had enough */
     (void)fflush(stdout);     /* in the order in which it happened */

@@ -27,6 +27,7 @@ int ei_api_fail(struct ei_api_result *result, int status, const char *reason, co
     va_list ap;
     result->status = status;
     result->reason = reason;
+    result->subject_bytes = 0;
     ei_buf_clear(&result->message);
     va_start(ap, format);
     ei_buf_vprintf(&result->message, format, ap);
@@ -56,7 +57,9 @@ int ei_api_forbid(struct ei_api_result *result, enum ei_kube_kind kind, const ch
     (void)ei_api_fail(result, 403, "Forbidden", "%s", ei_kube_resources[kind].qualified);
     if (name[0] != '\0')
         ei_buf_printf(&result->message, " \"%s\"", name);
-    ei_buf_puts(&result->message, " is forbidden: ");
+    ei_buf_puts(&result->message, " is ");
+    result->subject_bytes = result->message.len;
+    ei_buf_puts(&result->message, "forbidden: ");
     va_start(ap, format);
     ei_buf_vprintf(&result->message, format, ap);
     va_end(ap);

@@ -68,8 +68,9 @@ struct ei_api_result {  /* zeroed before a call, released after it */
     int status;         /* HTTP */
     const char *reason; /* of a failure, with: */
     struct ei_buf message;
-    json_object *details;                /* or NULL */
-    json_object *warnings;               /* an array of texts, or NULL */
+    size_t subject_bytes;  /* of the message: the `pods "x" is ` that it may begin with */
+    json_object *details;  /* or NULL */
+    json_object *warnings; /* an array of texts, or NULL */
     const struct ei_kube_object *object; /* the outcome, also of a dry run */
     bool removed;                        /* ... which a deletion has removed */
 };

@@ -88,6 +88,8 @@ bool ei_pod_trouble(json_object *pod, struct ei_buf *out) {
         EI_DOC_EACH(status, pod, LISTS[i])
             if (put_container_trouble(status, ei_doc_text(pod, "metadata.name"), out))
                 return true;
-    const char *probe = strstr(ei_doc_text(ready, "message"), EI_POD_PROBE_FAILED);
-    return probe != NULL && put_sentence(probe + strlen("; "), out);
+    /* Only the message of Ready has the failures of readiness probes. */
+    json_object *containers = ei_doc_find(pod, "status.conditions", "type", "ContainersReady");
+    const char *message = ei_doc_text(ready, "message");
+    return !ei_doc_is(containers, "message", message) && put_sentence(message, out);
 }

@@ -22,8 +22,8 @@
  * at status.podIP that really serves it. Endpoints follow it. Absent: they are the same. */
 #define EI_POD_PORTS "eider/ports"
 
-/* In the message of the condition Ready, the last failure of a readiness probe follows this. */
-#define EI_POD_PROBE_FAILED "; the readiness probe of "
+/* A condition of a pending pod. It is false while no worker can run containers. */
+#define EI_POD_RUNTIME_AVAILABLE "eider/RuntimeAvailable"
 
 /* Services get their cluster IPs from 10.96.0.0/16. The first 16 addresses are never given out. */
 #define EI_SERVICE_NETWORK 0x0a600000u

@@ -103,8 +103,10 @@ static int refuse_invalid(struct ei_write *w) {
     size_t count = json_object_array_length(w->check.causes);
     if (count == 0)
         return 0;
-    (void)ei_api_fail(w->result, 422, "Invalid", "%s%s%s \"%s\" is invalid: %s", r->kind,
-                      r->group[0] != '\0' ? "." : "", r->group, name, count > 1 ? "[" : "");
+    (void)ei_api_fail(w->result, 422, "Invalid", "%s%s%s \"%s\" is ", r->kind,
+                      r->group[0] != '\0' ? "." : "", r->group, name);
+    w->result->subject_bytes = w->result->message.len;
+    ei_buf_puts(&w->result->message, count > 1 ? "invalid: [" : "invalid: ");
     EI_DOC_EACH(cause, w->check.causes, "") {
         ei_buf_printf(&w->result->message, "%s%s: %s", cause_index > 0 ? ", " : "",
                       ei_doc_text(cause, "field"), ei_doc_text(cause, "message"));

@@ -98,7 +98,8 @@ json_object *ei_life_status(const struct ei_life *l) {
         if (!ei_life_is_ready(c) && c->role != EI_LIFE_INIT)
             ei_buf_printf(&unready, " %s", c->name);
         if (!ei_life_is_ready(c) && c->probe_failure != NULL)
-            ei_buf_printf(&probes, EI_POD_PROBE_FAILED "%s fails: %s", c->name, c->probe_failure);
+            ei_buf_printf(&probes, "; the readiness probe of %s fails: %s", c->name,
+                          c->probe_failure);
         if (!ei_life_is_ready(c) && !main && !ei_life_initialized(l))
             ei_buf_printf(&incomplete, " %s", c->name);
     }

@@ -178,6 +178,8 @@ static void write_pod(struct report *r, const struct ei_kube_object *pod) {
     ei_json_text(&r->j, "status", status.data);
     ei_json_bool(&r->j, "ready", pod->pod->ready);
     write_trouble(r, pod->pod->ready || pod->deleting ? NULL : doc);
+    json_object *runtime = ei_doc_find(doc, "status.conditions", "type", EI_POD_RUNTIME_AVAILABLE);
+    ei_json_bool(&r->j, "lacks_runtime", ei_doc_is(runtime, "status", "False"));
     ei_json_text(&r->j, "node", pod->pod->node);
     ei_json_int(&r->j, "restarts", pod->pod->restarts);
     ei_json_int(&r->j, "cpu_millicores", cpu_milli);

@@ -17,8 +17,9 @@ enum { CPU, MEMORY }; /* in the requests of a pod's summary */
 struct survey {
     char **labels; /* "!kubernetes.io/hostname=NAME" */
     size_t count;
-    struct ei_map reasons; /* -> how many nodes */
-    const char *of_chosen; /* the obstacle on p->launched_on, or NULL */
+    size_t without_runtime; /* of those nodes */
+    struct ei_map reasons;  /* -> how many nodes */
+    const char *of_chosen;  /* the obstacle on p->launched_on, or NULL */
 };
 
 static struct ei_placed_pod *list_placed(const struct ei_master *m, size_t *count) {
@@ -61,6 +62,8 @@ static void survey_nodes(const struct ei_master *m, const struct pod *p, json_ob
         s->labels[s->count++] = ei_asprintf("!" EI_NODE_NAME_LABEL "%s", peer->name);
         (void)ei_map_put(&s->reasons, obstacle,
                          (void *)((uintptr_t)ei_map_get(&s->reasons, obstacle) + 1));
+        const struct node *n = ei_map_get(&m->pods->nodes, peer->name);
+        s->without_runtime += n != NULL && obstacle == n->no_containers;
         s->of_chosen = peer->node == p->launched_on ? obstacle : s->of_chosen;
     }
     free(others);
@@ -182,6 +185,12 @@ static void put_wait(const struct ei_master *m, const struct pod *p, json_object
                       (long long)(requests[MEMORY] / 1000 >> 20));
 }
 
+static void set_runtime_available(json_object *status, bool available) {
+    if (!available || ei_doc_find(status, "conditions", "type", EI_POD_RUNTIME_AVAILABLE) != NULL)
+        (void)ei_doc_set_condition(status, EI_POD_RUNTIME_AVAILABLE, available, NULL, NULL,
+                                   ei_unix_ms());
+}
+
 static void explain(struct ei_master *m, const struct pod *p, json_object *pod,
                     const struct survey *s) {
     struct ei_buf text = {0};
@@ -201,6 +210,7 @@ static void explain(struct ei_master *m, const struct pod *p, json_object *pod,
     json_object *status = ei_doc_copy(ei_doc_object(pod, "status"));
     if (!ei_doc_is(ei_doc_find(status, "conditions", "type", "PodScheduled"), "message", text.data))
         ei_kube_event(m, p->object, true, "scheduler", "FailedScheduling", "%s", text.data);
+    set_runtime_available(status, nodes == 0 || s->without_runtime < nodes);
     (void)ei_doc_set_condition(status, "PodScheduled", false, "Unschedulable", text.data,
                                ei_unix_ms());
     (void)ei_kube_set_status(m, p->object, status);
@@ -223,6 +233,7 @@ static bool bind_to(struct ei_master *m, struct pod *p, json_object *pod, struct
     json_object *status = ei_doc_copy(ei_doc_object(pod, "status"));
     set_address(status, "hostIP", "hostIPs", n->address);
     set_address(status, "podIP", "podIPs", ip);
+    set_runtime_available(status, true);
     (void)ei_doc_set_condition(status, "PodScheduled", true, NULL, NULL, ei_unix_ms());
     if (ip == 0)
         ei_kube_event(m, p->object, true, "scheduler", "FailedScheduling",

@@ -126,8 +126,7 @@ const struct ei_kube_object *ei_look_create(struct ei_look *l, enum ei_kube_kind
     ei_look_own(l, doc);
     if (ei_api_create(l->api, &q, doc, &result) != 0) {
         /* Without the generated name, so that a repeated refusal is the same event. */
-        const char *after_name = strstr(result.message.data, "\" is ");
-        const char *text = after_name != NULL ? after_name + strlen("\" is ") : result.message.data;
+        const char *text = result.message.data + result.subject_bytes;
         ei_look_event(l, true, "FailedCreate", "Error creating a %s: %s",
                       ei_kube_resources[kind].kind, text);
         ei_look_again(l, l->api->now_ms + EI_CONTROL_RETRY_MS);
