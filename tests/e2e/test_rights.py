@@ -140,6 +140,8 @@ ROUTES = {
         "GET /v1/jobs/:id/log": READ + "/nnny", "GET /v1/jobs/:id/result": "nnny", "GET /v1/jobs/:id/frames": "nnny",
         "POST /v1/jobs/:id/input": "nnny",
         "POST /v1/jobs/:id/signal": "nnny", "GET /v1/spark": READ, "POST /v1/spark/check": SUBMIT,
+        "POST /iceberg/v1/oauth/tokens": "yyyy", "GET /iceberg/v1/*": SUBMIT,  # and test_iceberg_catalog.py
+        "POST /iceberg/v1/*": SUBMIT, "DELETE /iceberg/v1/*": SUBMIT,
     },
 }
 # Of which of anna's jobs; each person but her is to be refused, so the job that goes is not asked for twice.

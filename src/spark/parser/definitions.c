@@ -439,7 +439,7 @@ void ei_parse_alter(struct ei_parser *p, struct ei_spark_command *out) {
         ei_expect(p, "TABLE");
     out->kind = database ? EI_COMMAND_ALTER_DATABASE : EI_COMMAND_ALTER_TABLE;
     out->name = ei_parse_dotted_name(p);
-    if (parse_property_change(p, out))
+    if (parse_property_change(p, out) || (!database && ei_parse_ref_change(p, out)))
         return;
     if (database) {
         ei_parser_refuse(p, "ALTER DATABASE with anything but properties");

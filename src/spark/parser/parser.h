@@ -78,6 +78,12 @@ int64_t ei_parse_integer(struct ei_parser *p);
 const struct ei_spark_type *ei_parse_type(struct ei_parser *p);
 const char *ei_parser_constant(struct ei_parser *p, const struct ei_expr *e, const char *clause);
 
+/* ---- procedures.c ---- */
+
+void ei_parse_system(struct ei_parser *p, struct ei_spark_command *out); /* behind CALL */
+/* Behind ALTER TABLE and its name. False: no clause for a branch or tag comes next. */
+bool ei_parse_ref_change(struct ei_parser *p, struct ei_spark_command *out);
+
 /* ---- intervals.c ---- */
 
 /* NULL if no interval literal comes next. */

@@ -343,7 +343,7 @@ static const struct {
     {"CLEAR", parse_clear},        {"REFRESH", parse_refresh},   {"MSCK", parse_repair},
     {"REPAIR", parse_repair},      {"TRUNCATE", parse_truncate}, {"ANALYZE", parse_analyze},
     {"SHOW", parse_show},          {"DESCRIBE", parse_describe}, {"DESC", parse_describe},
-    {"EXPLAIN", parse_explain},
+    {"EXPLAIN", parse_explain},    {"CALL", ei_parse_system},
 };
 
 static bool sees_multi_insert(const struct ei_parser *p) {
@@ -361,7 +361,7 @@ static bool parse_command(struct ei_parser *p, struct ei_spark_command *out) {
         ei_parse_multi_insert(p, out);
         return true;
     }
-    if (ei_token_in(p->at, "ADD LIST LOAD CALL BEGIN GRANT REVOKE START COMMIT ROLLBACK LOCK"))
+    if (ei_token_in(p->at, "ADD LIST LOAD BEGIN GRANT REVOKE START COMMIT ROLLBACK LOCK"))
         ei_parser_refuse(p, ei_format(p->c, "%s in spark.sql()", p->at->key));
     for (size_t i = 0; i < EI_ARRAY_LEN(STATEMENTS); i++)
         if (ei_accept(p, STATEMENTS[i].word)) {

@@ -79,6 +79,10 @@ void ei_sql_on_submit(struct ei_http_request *r, void *data);
 void ei_sql_on_result(struct ei_http_request *r, void *data);
 void ei_sql_on_explain(struct ei_http_request *r, void *data);
 
+/* ---- iceberg.c: the Iceberg REST catalog ---- */
+void ei_iceberg_on_request(struct ei_http_request *r, void *data);
+void ei_iceberg_on_token(struct ei_http_request *r, void *data);
+
 /* ---- deeds.c: who asked for what, for the masters' audit log ---- */
 void ei_deeds_add(void *data, const struct ei_http_deed *deed);
 void ei_deeds_tell(struct ei_gateway *g); /* the master, with each heartbeat */

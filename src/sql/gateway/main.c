@@ -54,6 +54,15 @@ static const struct ei_http_route ROUTES[] = {
     {"POST", "/v1/spark/check", EI_ACCESS_SUBMIT, 128u << 10, ei_hadoop_settings_on_check,
      "For spark-submit: fails if one of Hadoop's \"settings\" would change the \"use\" of a "
      "\"path\"."},
+    {"POST", "/iceberg/v1/oauth/tokens", EI_ACCESS_PUBLIC, 4096, ei_iceberg_on_token,
+     "OAuth for Iceberg clients: client_id is a user, and client_secret one of that user's "
+     "tokens."},
+    {"GET", "/iceberg/v1/*", EI_ACCESS_SUBMIT, 0, ei_iceberg_on_request,
+     "The Iceberg REST catalog: lists and loads namespaces and tables."},
+    {"POST", "/iceberg/v1/*", EI_ACCESS_SUBMIT, EI_SQL_MAX_BYTES, ei_iceberg_on_request,
+     "The Iceberg REST catalog: creates, registers, renames and commits."},
+    {"DELETE", "/iceberg/v1/*", EI_ACCESS_SUBMIT, 1024, ei_iceberg_on_request,
+     "The Iceberg REST catalog: drops a namespace or a table."},
 };
 
 /* Nobody calls a gateway over RPC but a master that begins to lead. */

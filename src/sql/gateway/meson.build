@@ -1,7 +1,7 @@
 stream_sinks = custom_target('stream_sinks', input: '../../../python/eider_spark/sql/stream_sinks.py', output: 'stream_sinks.c',
   command: [find_program('python3'), files('../../../tools/embed_text.py'), '@OUTPUT@', 'ei_stream_sinks', '@INPUT@'])
 gateway_lib = static_library('ei_gateway',
-  'main.c', 'master.c', 'sql.c', 'rows_json.c', 'cron.c', 'deeds.c', 'members.c', 'order.c', 'streams.c',
+  'main.c', 'master.c', 'sql.c', 'rows_json.c', 'cron.c', 'deeds.c', 'iceberg.c', 'members.c', 'order.c', 'streams.c',
   'programs/frames.c', 'programs/hadoop_settings.c',
   'programs/programs.c', 'programs/records.c', 'programs/sending.c', 'programs/task_link.c', 'programs/task_log.c',
   'spark/artifacts.c', 'spark/questions.c',

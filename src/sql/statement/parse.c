@@ -242,6 +242,7 @@ static const struct form {
     {"COMMENT ON TABLE", EI_STATEMENT_ALTER, ei_rule_comment, IF_EXISTS},
     {"COMMENT ON VIEW", EI_STATEMENT_ALTER, ei_rule_comment, IF_EXISTS},
     {"COMMENT ON", EI_STATEMENT_ALTER, unknown_object},
+    {"CALL", EI_STATEMENT_CALL, ei_rule_call},
     {"ANALYZE", EI_STATEMENT_ANALYZE, table},
     {"CACHE TABLE", EI_STATEMENT_CACHE, ei_rule_cache},
     {"UNCACHE TABLE", EI_STATEMENT_UNCACHE, table, IF_EXISTS},

@@ -42,6 +42,8 @@ bool ei_lex_sees_query(const struct ei_sql_parser *p);
 /* ---- The rules of commands. Each begins behind the command's first words. ---- */
 
 typedef void ei_sql_rule(struct ei_sql_parser *p, struct ei_statement *s);
+/* parse_call.c */
+ei_sql_rule ei_rule_call;
 /* parse_tables.c */
 ei_sql_rule ei_rule_create_table, ei_rule_create_external, ei_rule_create_view, ei_rule_cache;
 ei_sql_rule ei_rule_alter, ei_rule_comment, ei_rule_comment_clause;

@@ -208,5 +208,6 @@ struct ei_write *ei_transaction_create(const struct ei_table_ref *table, const c
                                        const struct ei_table_snapshot *base);
 int ei_transaction_begin(struct ei_transaction *t, struct ei_error *e);
 const char *ei_transaction_root(const struct ei_transaction *t); /* of all its new data files */
+const char *ei_transaction_id(struct ei_arena *a);               /* a new one */
 
 #endif

@@ -49,6 +49,12 @@ const char *ei_change_create(const struct ei_prepare_input *in, const char *key,
 int ei_change_rows(const struct ei_prepare_input *in, const struct ei_table_definition *d,
                    struct ei_prepared *out, struct ei_error *e);
 
+/* ---- register.c ---- */
+
+/* Plans the entry of an Iceberg table whose metadata file exists. out->rows describes it. */
+int ei_register_iceberg(const struct ei_prepare_input *in, const char *key, const char *file,
+                        struct ei_prepared *out, struct ei_error *e);
+
 /* ---- change.c: afterwards. Of `in` these need only arena, host and who. ---- */
 
 /* Returns as ei_catalog_write does. */

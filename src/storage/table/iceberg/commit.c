@@ -74,7 +74,7 @@ const char *ei_iceberg_commit_file(struct ei_iceberg_commit *c, const char *kind
 
 /* Metadata that names a directory must not get it deleted. */
 bool ei_iceberg_commit_retire(struct ei_iceberg_commit *c, const char *stored) {
-    const char *path = ei_iceberg_resolve_target(&c->memory, &c->table, stored, NULL);
+    const char *path = ei_iceberg_resolve_target(&c->memory, c->base, stored, NULL);
     const char *dot = path != NULL ? strrchr(ei_iceberg_base_name(path), '.') : NULL;
     if (dot == NULL || dot[1] == '\0')
         return false;

@@ -49,6 +49,9 @@ int64_t ei_iceberg_snapshot_id(const char *commit_id);
 /* Gives new fields their ids, and adds the updates that make t->metadata the table's. */
 int ei_iceberg_define(struct ei_transaction *t, const struct ei_iceberg_metadata *base,
                       json_object *request, struct ei_error *e);
+/* The same for the body of a REST request that creates a table. Its fields get new ids. */
+int ei_iceberg_define_new(json_object *body, const char *location, const char *uuid,
+                          json_object *request, struct ei_error *e);
 struct ei_terms ei_iceberg_sort_terms(struct ei_arena *a, const struct ei_field *schema,
                                       json_object *order);
 

@@ -3,6 +3,7 @@
 #include "storage/table/iceberg/commit.h"
 
 #include "foundation/base/mem.h"
+#include "storage/text/sql.h"
 
 #include <strings.h>
 
@@ -28,7 +29,18 @@ static const struct ei_metadata_change *last_change(const struct definer *d,
 
 /* ---- the schema ---- */
 
-static int check_annotations(const struct definer *d, const struct ei_field *f) {
+/* 12.5, true, 'text' or DATE '2024-02-29'. Escapes differ between the dialects of SQL. */
+static bool parse_literal(struct ei_arena *a, const char *sql, struct ei_field *f) {
+    if (!ei_sql_take(&sql, "DATE") && !ei_sql_take(&sql, "TIMESTAMP_NTZ"))
+        (void)ei_sql_take(&sql, "TIMESTAMP");
+    bool quoted = *ei_sql_space(sql) == '\'';
+    const char *text = ei_arena_adopt(a, quoted ? ei_sql_string(&sql) : ei_sql_bare(&sql));
+    return text != NULL && ei_sql_end(sql) && strchr(text, '\\') == NULL &&
+           f->type <= (quoted ? EI_FIELD_UUID : EI_FIELD_DECIMAL) &&
+           ei_value_parse(a, f, text, strlen(text), &f->write_default);
+}
+
+static int take_annotations(const struct definer *d, struct ei_field *f) {
     json_object *all = f->metadata != NULL ? ei_doc_parse(f->metadata, strlen(f->metadata)) : NULL;
     const char *value = ei_doc_text(all, EI_KEY_DEFAULT);
     bool has_default = value[0] != '\0' && strcasecmp(value, "NULL") != 0;
@@ -39,7 +51,8 @@ static int check_annotations(const struct definer *d, const struct ei_field *f) 
     else if (has_default && d->version < 3)
         rc = REFUSE(d, "the default of column %s needs the table property 'format-version'='3'",
                     f->name);
-    else if (has_default && f->write_default.kind == EI_VALUE_NULL)
+    else if (has_default && f->write_default.kind == EI_VALUE_NULL &&
+             !parse_literal(d->arena, value, f))
         rc = REFUSE(d, "the default of column %s must be a literal in an Iceberg table", f->name);
     json_object_put(all);
     return rc;
@@ -77,6 +90,8 @@ static int prepare_fields(const struct definer *d, const struct ei_field *before
         const struct ei_field *old = NULL;
         if (f->type == EI_FIELD_BYTE || f->type == EI_FIELD_SHORT)
             f->type = EI_FIELD_INT;
+        if (take_annotations(d, f) != 0)
+            return -1;
         if (before != NULL && d->t->replaces_schema) {
             old = ei_field_child(before, f->name);
             old = old != NULL && can_become(old, f) ? old : NULL;
@@ -86,7 +101,7 @@ static int prepare_fields(const struct definer *d, const struct ei_field *before
             if (evolve(d, old, f) != 0)
                 return -1;
         }
-        if (check_annotations(d, f) != 0 || prepare_fields(d, old, f) != 0)
+        if (prepare_fields(d, old, f) != 0)
             return -1;
     }
     return 0;
@@ -350,4 +365,43 @@ int ei_iceberg_define(struct ei_transaction *t, const struct ei_iceberg_metadata
         return -1;
     define_order(&d);
     return define_properties(&d);
+}
+
+/* ---- for a client of the REST catalog ---- */
+
+static int read_body(json_object *body, struct ei_transaction *t, struct ei_error *e) {
+    struct ei_arena *a = &t->memory;
+    struct ei_metadata *m = &t->metadata;
+    struct ei_metadata_change order = {EI_CHANGE_SORT_ORDER}, keys = {EI_CHANGE_SET_IDENTIFIERS};
+    if (ei_iceberg_schema_parse(a, ei_doc_get(body, "schema"), &m->schema, e) != 0)
+        return -1;
+    EI_DOC_EACH(field, body, "partition-spec.fields") {
+        struct ei_partition_field p = ei_iceberg_transform_parse(field);
+        const struct ei_term term = {ei_schema_names(a, &m->schema, p.source_id), p.transform,
+                                     p.parameter, p.name};
+        if (term.path.count == 0 || p.transform == EI_TRANSFORM_UNKNOWN)
+            return ei_fail(e, EI_INVALID,
+                           "the partition field \"%s\" has an unknown source or transform", p.name);
+        EI_LIST_ADD(a, &m->partitioning, term);
+    }
+    EI_DOC_EACH(id, body, "schema.identifier-field-ids") {
+        EI_LIST_ADD(a, &keys.terms,
+                    (struct ei_term){ei_schema_names(a, &m->schema, json_object_get_int(id))});
+    }
+    order.terms = ei_iceberg_sort_terms(a, &m->schema, ei_doc_get(body, "write-order"));
+    EI_LIST_ADD(a, &t->changes, order);
+    EI_LIST_ADD(a, &t->changes, keys);
+    m->properties = ei_iceberg_pairs(a, ei_doc_get(body, "properties"));
+    ei_iceberg_clear_ids(&m->schema);
+    return 0;
+}
+
+int ei_iceberg_define_new(json_object *body, const char *location, const char *uuid,
+                          json_object *request, struct ei_error *e) {
+    struct ei_transaction t = {.directory = location, .id = uuid, .replaces_schema = true};
+    int rc = read_body(body, &t, e) == 0
+                 ? ei_iceberg_define(&t, &(struct ei_iceberg_metadata){0}, request, e)
+                 : -1;
+    ei_arena_release(&t.memory);
+    return rc;
 }

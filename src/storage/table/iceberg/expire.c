@@ -69,6 +69,35 @@ static int visit_snapshot(struct collector *g, const struct ei_iceberg_snapshot 
     return rc;
 }
 
+static int visit_table(struct collector *g, struct ei_error *e) {
+    const struct ei_iceberg_table *t = g->c->base;
+    int rc = 0;
+    visit(g, t->file, 0);
+    visit(g, ei_arena_printf(&g->c->memory, "%s/metadata/" EI_ICEBERG_VERSION_HINT, t->root), 0);
+    EI_DOC_EACH(entry, t->metadata.json, "metadata-log") {
+        visit(g, ei_doc_text(entry, "metadata-file"), 0);
+    }
+    for (size_t i = 0; rc == 0 && i < t->metadata.snapshots.count; i++)
+        rc = visit_snapshot(g, &t->metadata.snapshots.items[i], e);
+    return rc;
+}
+
+int ei_iceberg_purge(const struct ei_table_ref *table, struct ei_error *e) {
+    struct ei_iceberg_table t;
+    struct ei_iceberg_commit c = {.base = &t};
+    struct collector g = {0};
+    int rc = ei_iceberg_open(table, &t, e) == 0 ? collector_init(&g, &c, e) : -1;
+    g.sweeping = true;
+    if (rc == 0)
+        rc = visit_table(&g, e);
+    for (size_t i = 0; rc == 0 && i < c.obsolete.count; i++)
+        ei_storage_remove(&table->storage, c.obsolete.items[i]);
+    collector_release(&g);
+    ei_iceberg_commit_release(&c);
+    ei_iceberg_close(&t);
+    return rc;
+}
+
 /* ---- expire_snapshots ---- */
 
 enum fate { UNREFERENCED, EXPIRED, KEPT, HEAD };
@@ -216,16 +245,7 @@ int ei_iceberg_remove_orphans(struct ei_iceberg_call *call, struct ei_iceberg_co
     if ((location = ei_iceberg_resolve_target(&c->memory, t, location, e)) == NULL ||
         collector_init(&o.g, c, e) != 0)
         return -1;
-    int rc = 0;
-    visit(&o.g, t->file, 0);
-    visit(&o.g, EI_ICEBERG_VERSION_HINT, 0);
-    EI_DOC_EACH(entry, t->metadata.json, "metadata-log") {
-        visit(&o.g, ei_doc_text(entry, "metadata-file"), 0);
-    }
-    for (size_t i = 0; rc == 0 && i < t->metadata.snapshots.count; i++)
-        rc = visit_snapshot(&o.g, &t->metadata.snapshots.items[i], e);
-    if (rc == 0)
-        rc = find_orphans(&o, location, 0, e);
+    int rc = visit_table(&o.g, e) == 0 ? find_orphans(&o, location, 0, e) : -1;
     collector_release(&o.g);
     return rc;
 }

@@ -56,5 +56,7 @@ ei_iceberg_run ei_iceberg_rewrite_data, ei_iceberg_rewrite_deletes, ei_iceberg_r
 /* ---- expire.c ---- */
 
 ei_iceberg_run ei_iceberg_expire, ei_iceberg_remove_orphans;
+/* Deletes all files that the metadata of a dropped table reaches. */
+int ei_iceberg_purge(const struct ei_table_ref *table, struct ei_error *e);
 
 #endif

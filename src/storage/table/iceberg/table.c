@@ -32,6 +32,13 @@ static const char *without_file_scheme(const char *path) {
     return path;
 }
 
+const char *ei_iceberg_plain_path(struct ei_arena *a, const char *path) {
+    size_t len = strlen(path = without_file_scheme(path));
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    return ei_arena_strndup(a, path, len);
+}
+
 static bool is_inside(const struct ei_iceberg_table *t, const char *path) {
     size_t len = strlen(t->root);
     return strncmp(path, t->root, len) == 0 && (path[len] == '/' || path[len] == '\0') &&
@@ -217,7 +224,7 @@ static int find_latest(struct ei_iceberg_table *t, struct ei_error *e) {
 }
 
 static int locate(struct ei_iceberg_table *t, struct ei_error *e) {
-    char *path = ei_arena_strdup(&t->memory, without_file_scheme(t->ref.location));
+    const char *path = ei_iceberg_plain_path(&t->memory, t->ref.location);
     if (is_metadata_file(path) || t->ref.metadata != NULL) {
         t->file = path;
         t->root = parent_of(&t->memory, path);
@@ -225,8 +232,6 @@ static int locate(struct ei_iceberg_table *t, struct ei_error *e) {
             t->root = parent_of(&t->memory, t->root);
         return 0;
     }
-    for (size_t len = strlen(path); len > 1 && path[len - 1] == '/';)
-        path[--len] = '\0';
     t->root = path;
     return follow_hint(t, e) < 0 ? -1 : t->file != NULL ? 0 : find_latest(t, e);
 }
@@ -288,7 +293,7 @@ int ei_iceberg_manifests(struct ei_arena *a, const struct ei_iceberg_table *t,
     ei_buf_release(&file);
     if (rc != 0)
         return -1;
-    if (damaged == 0 && out->count == first && ei_iceberg_summary_number(s, "added-data-files") > 0)
+    if (damaged == 0 && out->count == first && ei_iceberg_summary_number(s, "total-data-files") > 0)
         damaged = ei_fail(e, EI_INVALID, "it is cut off");
     for (size_t i = first; damaged == 0 && i < out->count; i++)
         if (ei_iceberg_spec(&t->metadata, out->items[i].spec_id) == NULL)

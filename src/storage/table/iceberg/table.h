@@ -28,6 +28,8 @@ void ei_iceberg_close(struct ei_iceberg_table *t);
 /* The N of vN.metadata.json or of N-UUID.metadata.json, else EI_ICEBERG_NONE. */
 int64_t ei_iceberg_file_version(const char *path);
 const char *ei_iceberg_base_name(const char *path);
+/* Without "file:" and a final slash. */
+const char *ei_iceberg_plain_path(struct ei_arena *a, const char *path);
 
 /* Must its files lie below its root? The cluster reads its own tables as itself, and a user's
  * commit can name any file. */

@@ -14,7 +14,7 @@
 #define UNANSWERED_PAUSE_US 100000
 #define STALE_PAUSE_US 2000 /* at most, times the number of lost rounds */
 
-static const char *new_uuid(struct ei_arena *a) {
+const char *ei_transaction_id(struct ei_arena *a) {
     uint64_t high = ei_random_u64(), low = ei_random_u64();
     return ei_arena_printf(
         a, "%08" PRIx64 "-%04" PRIx64 "-4%03" PRIx64 "-%04" PRIx64 "-%012" PRIx64, high >> 32,
@@ -34,7 +34,7 @@ struct ei_write *ei_transaction_create(const struct ei_table_ref *table, const c
                                      w->storage, table->memo};
     t->directory = ei_arena_strdup(a, directory);
     t->base = base;
-    t->id = new_uuid(a);
+    t->id = ei_transaction_id(a);
     t->metrics.started_ms = ei_unix_ms();
     return w;
 }
