@@ -77,7 +77,7 @@ cmocka_dep = dependency('cmocka', required: get_option('tests'))
 foreach layer : [
   'foundation/base',
   'foundation/model',
-  'foundation/wire',
+  'foundation/wire', 'foundation/thrift',
   'sql/exchange',
   'sql/arrow',
   'programs/records',
