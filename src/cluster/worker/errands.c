@@ -3,6 +3,7 @@
 
 #include "foundation/base/mem.h"
 #include "storage/files/shelf.h"
+#include "storage/connector/secret.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -75,6 +76,7 @@ int ei_worker_errands_open(struct worker *w, struct ei_error *e) {
     uv_timer_init(&w->loop, &all->timer);
     all->wake.data = all->timer.data = all;
     uv_timer_start(&all->timer, tick, TIDY_EVERY_MS, TIDY_EVERY_MS);
+    ei_secrets_load(w->o.pki_dir);
     w->agent = ei_agent_create(ca_path, w->o.accounts);
     w->shelf_dir = ei_path_join(w->o.data_dir, "shelf");
     free(ca_path);

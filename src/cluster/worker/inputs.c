@@ -2,6 +2,7 @@
  * others are fetched first. */
 #include "foundation/base/mem.h"
 #include "cluster/worker/internal.h"
+#include "storage/connector/storage_keys.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -175,7 +176,9 @@ static void find_all(struct worker *w, struct attempt *a, size_t n) {
 void ei_worker_inputs_find(struct worker *w, struct attempt *a) {
     struct ei_error e;
     int64_t n = count_inputs(a->stage, &e);
-    if (n < 0) {
+    const char *keys = a->stage->spec->storage_credentials;
+    if (n < 0 ||
+        (keys[0] != '\0' && ei_storage_keys_use_sealed(a->stage->job->user, keys, &e) != 0)) {
         ei_worker_attempt_failed(w, a, &e, true);
         return;
     }

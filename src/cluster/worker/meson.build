@@ -23,6 +23,6 @@ worker_lib = static_library('ei_worker',
   'stacks.c',
   'task_dir.c',
   include_directories: inc,
-  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, files_dep, pod_dep, uv_dep])
+  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, files_dep, connector_dep, pod_dep, uv_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: inc,
-  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, files_dep, pod_dep, uv_dep])
+  dependencies: [base_dep, wire_dep, exchange_dep, os_dep, pki_dep, rpc_dep, http_dep, files_dep, connector_dep, pod_dep, uv_dep])

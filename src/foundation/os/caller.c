@@ -265,6 +265,24 @@ static bool shares_user_namespace(pid_t pid) {
     return stat(path, &theirs) == 0 && theirs.st_dev == ours.st_dev && theirs.st_ino == ours.st_ino;
 }
 
+/* 0.0.0.0 and IPv4 addresses in IPv6 reach the loopback interface too. */
+int ei_caller_anonymous_socket(const struct sockaddr *to) {
+    struct sockaddr_in from = {.sin_family = AF_INET};
+    int fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), rc = 0;
+    (void)inet_pton(AF_INET, EI_CALLER_ANONYMOUS_IP, &from.sin_addr);
+    if (fd >= 0 && to->sa_family == AF_INET) {
+        uint32_t network =
+            ntohl(((const struct sockaddr_in *)(const void *)to)->sin_addr.s_addr) >> 24;
+        if (network == IN_LOOPBACKNET || network == 0)
+            rc = bind(fd, (const struct sockaddr *)&from, sizeof from);
+    } else if (fd >= 0) {
+        rc = setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){1}, sizeof(int));
+    }
+    if (rc != 0)
+        (void)close(fd);
+    return rc == 0 ? fd : -1;
+}
+
 char *ei_caller_user(const char *ip, int port, int server_port) {
     struct peer p;
     char entry[ENTRY_MAX];

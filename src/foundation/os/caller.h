@@ -12,6 +12,9 @@
 #define EI_CLUSTER_OWNER "local" /* the user who started the cluster */
 /* The source address of connections that a daemon makes for a user: they identify nobody. */
 #define EI_CALLER_ANONYMOUS_IP "127.255.255.254"
+struct sockaddr;
+/* A TCP socket for such a connection to this address, not yet connected; or -1 and errno. */
+int ei_caller_anonymous_socket(const struct sockaddr *to);
 
 /* Once, at the start. The registry's location follows from the directory of this process's keys.
  * cluster: its ID; NULL in a process that only reads, and accepts the tasks of any cluster. */

@@ -2,12 +2,19 @@
 
 #include "foundation/base/mem.h"
 #include "storage/connector/address.h"
+#include "foundation/os/caller.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define CONNECT_TIMEOUT_MS 10000
 
 struct rule {
     struct ei_endpoint at; /* port 0: any */
@@ -102,4 +109,41 @@ int ei_hosts_check(const char *list, const char *host, unsigned port, struct ei_
     if (found != NULL)
         freeaddrinfo(found);
     return allowed ? 0 : ei_hosts_refuse(host, port, e);
+}
+
+static int connect_to(const struct addrinfo *address) {
+    int fd = ei_caller_anonymous_socket(address->ai_addr), error = ETIMEDOUT;
+    struct pollfd ready = {fd, POLLOUT, 0};
+    if (fd < 0)
+        return -1;
+    if (connect(fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS)
+        error = errno;
+    else if (poll(&ready, 1, CONNECT_TIMEOUT_MS) == 1)
+        (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
+    if (error == 0)
+        return fd;
+    (void)close(fd);
+    errno = error;
+    return -1;
+}
+
+/* The list is applied to the very address that is connected to. */
+int ei_hosts_connect(const char *list, const char *host, unsigned port, struct ei_error *e) {
+    struct addrinfo *found = NULL;
+    char service[16];
+    (void)snprintf(service, sizeof service, "%u", port);
+    int fd = -1,
+        error = getaddrinfo(host, service, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
+    if (error != 0)
+        return ei_fail(e, EI_INVALID, "cannot find the host %s: %s", host, gai_strerror(error));
+    for (const struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next)
+        if (ei_hosts_allow(list, host, at->ai_addr, port)) {
+            fd = connect_to(at);
+            error = errno;
+        }
+    freeaddrinfo(found);
+    if (fd >= 0)
+        return fd;
+    return error != 0 ? ei_fail_errno(e, EI_IO, error, "cannot connect to %s:%u", host, port)
+                      : ei_hosts_refuse(host, port, e);
 }

@@ -14,6 +14,9 @@ bool ei_hosts_allow(const char *list, const char *host, const struct sockaddr *a
                     unsigned port);
 /* Resolves the name if it is not listed itself; then all of its addresses must be. */
 int ei_hosts_check(const char *list, const char *host, unsigned port, struct ei_error *e);
+/* A daemon's connection for a user, to an address that the list allows: a non-blocking socket, or
+ * -1. */
+int ei_hosts_connect(const char *list, const char *host, unsigned port, struct ei_error *e);
 int ei_hosts_refuse(const char *host, unsigned port, struct ei_error *e);
 
 #endif

@@ -3,7 +3,7 @@ connector_headers = []
 foreach name : ['rdkafka', 'libmariadb', 'libpq']
   connector_headers += dependency(name, include_type: 'system').partial_dependency(compile_args: true)
 endforeach
-connector_deps = [base_dep, text_dep, exchange_dep, os_dep, crypto_dep, dl_dep, thread_dep, zstd_dep]
+connector_deps = [base_dep, text_dep, exchange_dep, os_dep, files_dep, crypto_dep, dl_dep, thread_dep, zstd_dep]
 connector_lib = static_library('ei_connector',
   'address.c',
   'client.c',
@@ -30,6 +30,7 @@ connector_lib = static_library('ei_connector',
   'rows.c',
   'secret.c',
   'server.c',
+  'storage_keys.c',
   include_directories: inc, dependencies: connector_deps + connector_headers)
 connector_dep = declare_dependency(link_with: connector_lib, include_directories: inc,
   dependencies: connector_deps)

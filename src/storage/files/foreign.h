@@ -50,6 +50,15 @@ int ei_foreign_changed(const struct ei_foreign *at, struct ei_error *e);
 struct ei_web_answer {
     struct ei_buf heard, body; /* heard: "\nname:value" of each header, the name in lower case */
     int status;
+    bool sent; /* the server may have got the request, even if there is no answer */
+};
+struct sockaddr;
+/* For a URL that a user has chosen: its address must be allowed, and the connection identifies
+ * nobody. */
+struct ei_web_guard {
+    bool (*allows)(const char *hosts, const char *host, const struct sockaddr *address,
+                   unsigned port); /* NULL: no guard */
+    const char *hosts;
 };
 struct ei_web_request {
     const char *method, *url;
@@ -60,6 +69,8 @@ struct ei_web_request {
     const char *ca_path; /* NULL: the system's CAs */
     /* Or NULL: answers that are worth a retry besides 408, 429 and 5xx. */
     bool (*is_transient)(const struct ei_web_request *r, const struct ei_web_answer *a);
+    struct ei_web_guard guard;
+    bool once; /* it is not retried if it may have had an effect */
 };
 void ei_web_answer_release(struct ei_web_answer *a);
 char *ei_web_header(const struct ei_web_answer *a,

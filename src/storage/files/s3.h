@@ -7,7 +7,9 @@
 /* ---- s3_keys.c: credentials and settings ---- */
 struct ei_s3_keys { /* NULL: it is said nowhere */
     char *key, *secret, *token, *region, *endpoint, *ca_path, *addressing;
-    char *refusal; /* why no request may be made with these settings */
+    char *refusal;             /* why no request may be made with these settings */
+    const char *service;       /* that is signed for; NULL: s3 */
+    struct ei_web_guard guard; /* of the endpoint; it owns its text */
 };
 struct ei_s3_keys *ei_s3_keys_find(const char *user, const char *accounts);
 /* Fills what *k lacks from the texts of the files ~/.aws/credentials and ~/.aws/config. */

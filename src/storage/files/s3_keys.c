@@ -194,8 +194,10 @@ struct ei_s3_keys *ei_s3_keys_find(const char *user, const char *accounts) {
 void ei_s3_keys_destroy(struct ei_s3_keys *k) {
     for (size_t i = 0; k != NULL && i < EI_ARRAY_LEN(SETTINGS); i++)
         free(*member(k, i));
-    if (k != NULL)
+    if (k != NULL) {
         free(k->refusal);
+        free((char *)(uintptr_t)k->guard.hosts);
+    }
     free(k);
 }
 
@@ -209,10 +211,11 @@ char *ei_s3_sign(const struct ei_s3_keys *k, const char *method, const char *pat
         ei_asprintf("%s\n%s\n%s\n%s\n%s\n%s", method, path, query, headers, names.data, body_hash);
     ei_token_sha256(request, strlen(request), hash);
     (void)snprintf(day, sizeof day, "%.8s", time);
-    char *scope = ei_asprintf("%s/%s/s3/aws4_request", day, k->region),
+    const char *service = k->service != NULL ? k->service : "s3";
+    char *scope = ei_asprintf("%s/%s/%s/aws4_request", day, k->region, service),
          *text = ei_asprintf("AWS4-HMAC-SHA256\n%s\n%s\n%s", time, scope, hash),
          *secret = ei_asprintf("AWS4%s", k->secret != NULL ? k->secret : "");
-    const char *const steps[] = {day, k->region, "s3", "aws4_request", text};
+    const char *const steps[] = {day, k->region, service, "aws4_request", text};
     unsigned char keys[EI_ARRAY_LEN(steps)][32] = {{0}};
     for (size_t i = 0; i < EI_ARRAY_LEN(steps); i++)
         (void)HMAC(EVP_sha256(), i == 0 ? (void *)secret : keys[i - 1],

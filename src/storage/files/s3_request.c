@@ -1,6 +1,6 @@
 /* One request to S3: its address, signature and redirects, and what the answer means. */
 #include "foundation/base/mem.h"
-#include "storage/files/s3.h"
+#include "storage/files/s3_grants.h"
 #include "foundation/pki/pki.h"
 
 #include <expat.h>
@@ -196,6 +196,7 @@ static int send_once(const struct ei_foreign *at, const struct ei_s3_request *r,
     int rc = ei_web_call(
         at,
         &(struct ei_web_request){r->method, full, headers.data, body, .ca_path = k->ca_path,
+                                 .guard = k->guard,
                                  .is_transient = answers_early ? failed_late : has_transient_code},
         out, e);
     ei_buf_release(&headers);
@@ -224,10 +225,10 @@ static int refusal(const struct ei_foreign *at, const struct ei_s3_request *r, i
                    message);
 }
 
-int ei_s3_send(const struct ei_foreign *at, const struct ei_s3_request *r,
-               struct ei_web_answer *out, struct json_object **said, struct ei_error *e) {
-    struct ei_far *f = at->far;
-    f->keys = f->keys != NULL ? f->keys : ei_s3_keys_find(f->user, f->accounts);
+static int send_with_keys(const struct ei_foreign *at, const struct ei_s3_request *r,
+                          struct ei_web_answer *out, struct json_object **said,
+                          struct ei_error *e) {
+    const struct ei_far *f = at->far;
     if (f->keys->refusal != NULL)
         return ei_fail(e, f->keys->region != NULL ? EI_UNSUPPORTED : EI_DENIED, "%s: %s", at->uri,
                        f->keys->refusal);
@@ -251,6 +252,25 @@ int ei_s3_send(const struct ei_foreign *at, const struct ei_s3_request *r,
         *said = xml;
     else
         json_object_put(xml);
+    return rc;
+}
+
+int ei_s3_send(const struct ei_foreign *at, const struct ei_s3_request *r,
+               struct ei_web_answer *out, struct json_object **said, struct ei_error *e) {
+    struct ei_far *f = at->far;
+    struct ei_s3_keys *own = f->keys != NULL ? f->keys : ei_s3_keys_find(f->user, f->accounts);
+    struct ei_s3_keys *granted =
+        ei_s3_grant_find(at, own, strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0);
+    f->keys = granted != NULL ? granted : own;
+    bool same_region =
+        granted != NULL && own->region != NULL && strcmp(granted->region, own->region) == 0;
+    int rc = send_with_keys(at, r, out, said, e);
+    if (same_region) { /* it may have learned the bucket's */
+        free(own->region);
+        own->region = ei_strdup(granted->region);
+    }
+    f->keys = own;
+    ei_s3_keys_destroy(granted);
     return rc;
 }
 

@@ -3,10 +3,12 @@
 #include "foundation/base/mem.h"
 #include "storage/files/foreign.h"
 #include "storage/files/libcurl.h"
+#include "foundation/os/caller.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <unistd.h>
+#include <netinet/in.h>
 
 #define CONNECT_MS 5000L
 #define SILENT_S 120L
@@ -39,10 +41,15 @@ void ei_web_put_path(struct ei_buf *b, const char *path) {
     }
 }
 
+static void close_handle(void **handle) {
+    if (*handle != NULL)
+        ei_libcurl(NULL)->easy_cleanup(*handle);
+    *handle = NULL;
+}
+
 void ei_web_close(struct ei_far *f) {
-    if (f->curl != NULL)
-        ei_libcurl(NULL)->easy_cleanup(f->curl);
-    f->curl = NULL;
+    close_handle(&f->curl);
+    close_handle(&f->guarded_curl);
 }
 
 /* ---- one attempt ---- */
@@ -143,6 +150,55 @@ static void set_transport(const struct ei_libcurl *curl, CURL *c, struct transfe
         (void)curl->easy_setopt(c, CURLOPT_CAINFO, ca);
 }
 
+static curl_socket_t on_socket(void *data, curlsocktype purpose, struct curl_sockaddr *to) {
+    struct transfer *t = data;
+    const struct ei_web_guard *guard = &t->request->guard;
+    const char *authority = strstr(t->request->url, "://") + 3;
+    char *host = *authority == '[' ? ei_strndup(authority + 1, strcspn(authority + 1, "]"))
+                                   : ei_strndup(authority, strcspn(authority, ":/?"));
+    unsigned port =
+        ntohs(((const struct sockaddr_in *)(const void *)&to->addr)->sin_port); /* also of IPv6 */
+    if ((t->stopped = !guard->allows(guard->hosts, host, &to->addr, port)))
+        (void)ei_fail(t->e, EI_DENIED,
+                      "%s:%u is not among the hosts that connectors may reach: an administrator "
+                      "can add it with `eider auth hosts`",
+                      host, port);
+    free(host);
+    return t->stopped ? CURL_SOCKET_BAD : ei_caller_anonymous_socket(&to->addr);
+}
+
+/* The guard must see the same host as libcurl does. */
+static bool is_plain_url(const char *url) {
+    const char *host = strncmp(url, "http://", 7) == 0    ? url + 7
+                       : strncmp(url, "https://", 8) == 0 ? url + 8
+                                                          : "";
+    size_t len =
+        strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]");
+    return len > 0 && strchr("/?", host[len]) != NULL;
+}
+
+/* A connection is used again only under the rules that it has passed. A proxy would hide the
+ * address. */
+static CURL *take_handle(const struct ei_libcurl *curl, struct ei_far *f, struct transfer *t) {
+    const struct ei_web_guard *guard = &t->request->guard;
+    void **handle = guard->allows != NULL ? &f->guarded_curl : &f->curl;
+    uint64_t rules =
+        guard->allows != NULL ? ei_hash_bytes(guard->hosts, strlen(guard->hosts)) : f->guard;
+    if (rules != f->guard)
+        close_handle(handle);
+    f->guard = rules;
+    *handle = *handle != NULL ? *handle : curl->easy_init();
+    EI_ASSERT(*handle != NULL);
+    /* libcurl repeats a request by itself if a connection that it has used before breaks. */
+    (void)curl->easy_setopt(*handle, CURLOPT_FRESH_CONNECT, (long)t->request->once);
+    if (guard->allows != NULL) {
+        (void)curl->easy_setopt(*handle, CURLOPT_OPENSOCKETFUNCTION, on_socket);
+        (void)curl->easy_setopt(*handle, CURLOPT_OPENSOCKETDATA, t);
+        (void)curl->easy_setopt(*handle, CURLOPT_PROXY, guard->hosts[0] != '\0' ? "" : NULL);
+    }
+    return *handle;
+}
+
 /* EI_UNREACHABLE: another attempt may succeed. */
 static int explain(const struct ei_libcurl *curl, const struct transfer *t, CURLcode code) {
     const char *why = t->problem[0] != '\0' ? t->problem : curl->easy_strerror(code),
@@ -165,22 +221,25 @@ static int attempt(struct ei_far *f, const struct ei_web_request *r, struct ei_w
                    struct ei_error *e) {
     const struct ei_libcurl *curl = ei_libcurl(e);
     struct transfer t = {r, out, e};
-    long status = 0;
+    long status = 0, sent_bytes = 0;
     ei_buf_clear(&out->heard);
     ei_buf_clear(&out->body);
     ei_buf_puts(&out->body, "");
     out->status = 0;
     if (curl == NULL)
         return -1;
-    f->curl = f->curl != NULL ? f->curl : curl->easy_init();
-    EI_ASSERT(f->curl != NULL);
+    if (r->guard.allows != NULL && !is_plain_url(r->url))
+        return ei_fail(e, EI_INVALID, "an address must look like https://host:port/path");
+    CURL *c = take_handle(curl, f, &t);
     struct curl_slist *headers = header_list(curl, f, r);
-    set_transport(curl, f->curl, &t);
-    set_method(curl, f->curl, &t);
-    (void)curl->easy_setopt(f->curl, CURLOPT_HTTPHEADER, headers);
-    CURLcode code = curl->easy_perform(f->curl);
-    (void)curl->easy_getinfo(f->curl, CURLINFO_RESPONSE_CODE, &status);
-    curl->easy_reset(f->curl); /* the connections stay open */
+    set_transport(curl, c, &t);
+    set_method(curl, c, &t);
+    (void)curl->easy_setopt(c, CURLOPT_HTTPHEADER, headers);
+    CURLcode code = curl->easy_perform(c);
+    (void)curl->easy_getinfo(c, CURLINFO_RESPONSE_CODE, &status);
+    (void)curl->easy_getinfo(c, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    out->sent = sent_bytes > 0;
+    curl->easy_reset(c); /* the connections stay open */
     curl->slist_free_all(headers);
     if (code != CURLE_OK)
         return t.stopped ? -1 : explain(curl, &t, code);
@@ -217,7 +276,8 @@ int ei_web_call(const struct ei_foreign *at, const struct ei_web_request *r,
         if (rc == 0 && (f->last_server != server || !transient))
             f->gave_up_us = 0;
         f->last_server = rc == 0 ? server : f->last_server;
-        if (!transient || r->source != NULL)
+        bool refused = out->status / 100 == 4 && out->status != 408;
+        if (!transient || r->source != NULL || (r->once && out->sent && !refused))
             break;
         int64_t now_us = ei_now_us();
         failed_us = failed_us != 0 ? failed_us : now_us;

@@ -8,14 +8,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <netdb.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define CONNECT_TIMEOUT_MS 10000
 #define BATCH_BYTES (16u << 20)
 #define LINE_MAX_BYTES (1u << 20)
 #define READ_BYTES 65536
@@ -45,45 +43,10 @@ static int check(struct ei_feed *f, struct ei_error *e) {
     return 0;
 }
 
-static int connect_to(const struct addrinfo *address) {
-    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
-        error = ETIMEDOUT;
-    struct pollfd ready = {fd, POLLOUT, 0};
-    if (fd < 0)
-        return -1;
-    if (connect(fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS)
-        error = errno;
-    else if (poll(&ready, 1, CONNECT_TIMEOUT_MS) == 1)
-        (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof error});
-    if (error == 0)
-        return fd;
-    (void)close(fd);
-    errno = error;
-    return -1;
-}
-
-/* The administrator's list of hosts is applied to the very address that is connected to. */
-static int connect_allowed(struct ei_feed *f, const struct addrinfo *found, struct ei_error *e) {
-    struct socket_feed *s = f->state;
-    struct ei_prepare_input in;
-    int error = 0, rc = ei_streaming_input(f->stream, &in, e);
-    for (const struct addrinfo *at = found; rc == 0 && at != NULL && s->fd < 0; at = at->ai_next)
-        if (ei_hosts_allow(in.catalog->connector_hosts, s->host, at->ai_addr, (unsigned)s->port)) {
-            s->fd = connect_to(at);
-            error = errno;
-        }
-    ei_streaming_input_release(&in);
-    if (rc != 0 || s->fd >= 0)
-        return rc;
-    return error == 0 ? ei_hosts_refuse(s->host, (unsigned)s->port, e)
-                      : ei_fail_errno(e, EI_IO, error, "cannot connect to %.200s:%" PRId64, s->host,
-                                      s->port);
-}
-
 static int open_socket(struct ei_feed *f, const char *committed, struct ei_error *e) {
     struct socket_feed *s = f->state;
     struct ei_storage_list files = {0};
-    struct addrinfo *found = NULL;
+    struct ei_prepare_input in;
     s->last = ei_feed_offset(committed, "", -1);
     s->first = EI_MAX(s->last, 0);
     int rc = ei_storage_list(&f->stream->storage, f->directory, &files, e);
@@ -92,13 +55,10 @@ static int open_socket(struct ei_feed *f, const char *committed, struct ei_error
     ei_storage_list_release(&files);
     if (rc != 0)
         return -1;
-    rc = getaddrinfo(s->host, ei_arena_printf(f->memory, "%" PRId64, s->port),
-                     &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
-    if (rc != 0)
-        return ei_fail(e, EI_INVALID, "cannot find the host %.200s: %s", s->host, gai_strerror(rc));
-    rc = connect_allowed(f, found, e);
-    freeaddrinfo(found);
-    return rc;
+    if (ei_streaming_input(f->stream, &in, e) == 0)
+        s->fd = ei_hosts_connect(in.catalog->connector_hosts, s->host, (unsigned)s->port, e);
+    ei_streaming_input_release(&in);
+    return s->fd >= 0 ? 0 : -1;
 }
 
 /* At the end of the connection, a last line gets its line end. */
