@@ -88,7 +88,7 @@ def test_hadoop_settings_refuse_only_what_they_change():
             (compress, "true", lambda: rows.write.csv(folder + "/no"), lambda: rows.write.parquet(folder + "/b")),
             ("parquet.encryption.footer.key", "k", lambda: rows.write.parquet(folder + "/no"),
              spark.read.parquet(folder + "/b").count),
-            ("hive.metastore.uris", "thrift://127.0.0.1:2", lambda: rows.write.saveAsTable("no"),
+            ("javax.jdo.option.ConnectionURL", "jdbc:mysql://127.0.0.1:2", lambda: rows.write.saveAsTable("no"),
              lambda: spark.sql(f"SELECT * FROM {{rows}}, parquet.`{folder}/b`", rows=kept(rows)).count())):
         spark.conf.set(f"spark.hadoop.{name}", value)
         assert name in error_of(refused)

@@ -9,6 +9,8 @@ fuzz_targets = {
   'regex': [duck_dep],
   'access_log': [text_dep],
   'avro': [source_dep],
+  'catalog': [catalog_dep],
+  'thrift': [thrift_dep],
   'connector': [connector_dep],
   'java_store': [connector_dep],
   'csv_cut': [text_dep],

@@ -243,8 +243,6 @@ int ei_create_database(struct ei_compiler *c, const struct ei_spark_command *com
     o->location = command->location != NULL
                       ? ei_io_absolute_path(c, ei_io_local_path(command->location))
                       : NULL;
-    if (o->location != NULL && o->attached == NULL)
-        return EI_REFUSE(c, "The LOCATION of a database is not supported: give each table its own");
     o->kind = EI_OBJECT_DATABASE;
     if (ei_check_new(c, o) != 0)
         return -1;

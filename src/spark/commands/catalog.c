@@ -192,6 +192,7 @@ struct ei_object *ei_find_permanent(struct ei_compiler *c, struct ei_strings nam
         return o;
     }
     struct ei_object base = *o;
+    base.name = o->database;
     if (load(c, table ? EI_CATALOG_TABLES : EI_CATALOG_FUNCTIONS, o) != 0 ||
         (o->kind == EI_OBJECT_MISSING && session && load(c, EI_CATALOG_DATABASES, &base) != 0))
         return NULL;

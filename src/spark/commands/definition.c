@@ -2,21 +2,13 @@
 #include "spark/commands/commands.h"
 
 #include "spark/emit/emit.h"
+#include "sql/catalog/documents.h"
 
 #include <string.h>
 
 #define METADATA_BYTES_MAX (512u << 10) /* half of what the catalog takes for a definition */
 
 /* ---- reading ---- */
-
-static const struct ei_spark_type *type_of(struct ei_compiler *c,
-                                           const struct ei_table_column *column) {
-    if (column->spark_type != NULL)
-        return ei_type_keep(c->arena, ei_spark_schema_read(c->arena, column->spark_type));
-    const char *type = column->type != NULL ? column->type : "";
-    const char *seen = ei_spark_type_seen(c->arena, type);
-    return ei_type_keep(c->arena, ei_spark_type_read(c->arena, seen != NULL ? seen : type));
-}
 
 void ei_object_define(struct ei_compiler *c, struct ei_object *o,
                       const struct ei_table_definition *d) {
@@ -41,7 +33,7 @@ void ei_object_define(struct ei_compiler *c, struct ei_object *o,
         const struct ei_column_definition column = {
             .id = from->id,
             .name = from->name,
-            .type = type_of(c, from),
+            .type = ei_catalog_column_type(c->arena, from),
             .not_null = from->not_null,
             .comment = from->comment,
             .metadata = from->spark_metadata,

@@ -45,7 +45,6 @@ static const struct rule RULES[] = {
     AFFECTS(WRITE_RDD, "mapreduce.output.textoutputformat.separator|mapred.textoutputformat.separator", "\t"),
     AFFECTS(WRITE_PARQUET, "parquet.encryption.footer.key|parquet.encryption.column.keys|parquet.encryption.uniform.key", ""),
     AFFECTS(WRITE_PARQUET, "parquet.enable.summary-metadata|parquet.summary.metadata.level", "false|NONE"),
-    AFFECTS(CATALOG, "hive.metastore.uris|spark.hive.metastore.uris|hive.metastore.client.factory.class", ""),
     AFFECTS(CATALOG, "javax.jdo.option.ConnectionURL", "jdbc:derby:*"),
     AFFECTS(CATALOG, "spark.sql.warehouse.dir|hive.metastore.warehouse.dir", "file:*|hdfs:*|[A-Z]:/*"),
 };

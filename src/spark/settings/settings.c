@@ -100,7 +100,8 @@ static const struct setting SETTINGS[] = {
     ONLY(SQL "avro.datetimeRebaseModeInRead", "CORRECTED", "EXCEPTION"),
     ONLY(SQL "charAsVarchar", "false", ""),
     ONLY(SQL "datetime.java8API.enabled", "false", ""),
-    ONLY(SQL "defaultCatalog", "spark_catalog", ""),
+    HONOURED(SQL "defaultCatalog", "spark_catalog"),
+    HONOURED(SQL "catalog.*", NULL),
     ONLY(SQL "function.concatBinaryAsString", "false", ""),
     ONLY(SQL "function.eltOutputAsString", "false", ""),
     ONLY(SQL "groupByAliases", "true", ""),
@@ -327,9 +328,9 @@ int ei_spark_settings_check_unseen(const struct ei_map *settings, bool writes_pa
                                    struct ei_spark_fail *f) {
     for (size_t i = 0; settings != NULL && i < settings->count; i++) {
         const char *name = settings->entries[i].name, *message = settings->entries[i].value;
-        /* What extensions and catalogs add is refused where it is used. */
+        /* What extensions add is refused where it is used. */
         if (matches(EI_SPARK_UNSEEN "*", name) && !matches("*" SQL "extensions", name) &&
-            !matches("*" SQL "catalog.*", name) && (writes_parquet || !is_of_parquet_writes(name)))
+            (writes_parquet || !is_of_parquet_writes(name)))
             return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
                                  "%.500s; spark.conf.unset(\"%.200s\") goes on without it", message,
                                  name + strlen(EI_SPARK_UNSEEN));

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#define PAGES_MAX 100000
+
 int ei_table_catalog_of(struct ei_table_catalog *root, struct ei_table_name *name,
                         struct ei_table_catalog **out, struct ei_error *e) {
     const char *first = name->catalog != NULL ? name->catalog : name->database;
@@ -66,10 +68,14 @@ int ei_table_catalog_find(struct ei_table_catalog *c, const char *key,
 int ei_table_catalog_list(struct ei_table_catalog *c, struct ei_catalog_listing listing,
                           struct ei_catalog_page *out, struct ei_error *e) {
     *out = (struct ei_catalog_page){0};
+    int pages = 0;
     do {
         out->next = NULL;
         if (c->ops->list(c, &listing, out, e) != 0)
             return -1;
+        if (++pages > PAGES_MAX)
+            return ei_fail(e, EI_LIMIT, "the catalog's listing has not ended after %d pages",
+                           PAGES_MAX);
     } while ((listing.token = out->next) != NULL);
     return 0;
 }

@@ -14,7 +14,9 @@ endforeach
 foreach name : ['change', 'commit', 'copy', 'graves', 'left', 'output', 'submitted', 'uploads']
   query_sources += files('write' / name + '.c')
 endforeach
-foreach name : ['catalog', 'change', 'kinds', 'master_calls', 'tables', 'database/database', 'masters/masters', 'paths/paths']
+foreach name : ['catalog', 'change', 'kinds', 'master_calls', 'tables', 'database/database', 'masters/masters', 'paths/paths',
+                'external/external', 'external/http', 'external/storage', 'hadoop/hadoop', 'rest/rest', 'unity/unity',
+                'metastore/glue', 'metastore/hive', 'metastore/metastore', 'plain/partitions', 'plain/statements']
   query_sources += files('catalog' / name + '.c')
 endforeach
 foreach name : ['connections', 'statements', 'write']

@@ -4,6 +4,7 @@
 
 #include "foundation/os/caller.h"
 #include "spark/decode/fields.h"
+#include "sql/query/catalog/setting.h"
 
 #define LISTINGS_MAX 10
 #define CONFLICTS_MAX 1000
@@ -142,9 +143,12 @@ static void take_snapshot(struct ei_spark_operation *op) {
         s->process = s->process > 0 ? s->process : -1;
     }
     op->process = s->process;
-    op->zone = (struct ei_setting){"TimeZone", ei_spark_engine_zone(s, &op->arena)};
-    op->options = (struct ei_session_options){
-        .user = s->user, .access = s->access, .settings = &op->zone, .setting_count = 1};
+    op->shared[1] = ei_catalogs_setting(&op->arena, s->user, &s->settings);
+    op->shared[0] = (struct ei_setting){"TimeZone", ei_spark_engine_zone(s, &op->arena)};
+    op->options = (struct ei_session_options){.user = s->user,
+                                              .access = s->access,
+                                              .settings = op->shared,
+                                              .setting_count = op->shared[1].value != NULL ? 2 : 1};
 }
 
 struct ei_spark_operation *ei_spark_operation_start(struct ei_spark_session *s,

@@ -10,22 +10,53 @@ static void table(struct ei_sql_parser *p, struct ei_statement *s) {
     s->table = ei_lex_table(p);
 }
 
+static void drop_table(struct ei_sql_parser *p, struct ei_statement *s) {
+    table(p, s);
+    s->cascade = ei_lex_takes(p, "PURGE");
+}
+
+static void alter_table(struct ei_sql_parser *p, struct ei_statement *s) {
+    const struct ei_sql_parser start = *p;
+    table(p, s);
+    if (ei_rule_partition_clause(p, s))
+        return;
+    *p = start;
+    ei_rule_alter(p, s);
+}
+
 static void name(struct ei_sql_parser *p, struct ei_statement *s) {
     s->name = ei_lex_name(p, "a name");
 }
 
 /* ---- databases and connections ---- */
 
-/* name [SET] [COMMENT 'text'] */
+/* [catalog.]database; that of a catalog may have several levels. */
+static struct ei_table_name database_of(struct ei_sql_parser *p) {
+    const struct ei_table_name n = ei_lex_table(p);
+    return n.catalog != NULL
+               ? (struct ei_table_name){n.catalog,
+                                        ei_arena_printf(p->arena, "%s.%s", n.database, n.name)}
+               : (struct ei_table_name){n.database, n.name};
+}
+
+static void database_name(struct ei_sql_parser *p, struct ei_statement *s) {
+    const struct ei_table_name n = database_of(p);
+    s->table.catalog = n.catalog;
+    s->name = n.database;
+}
+
+/* name [SET] [COMMENT 'text'] [LOCATION 'path'] */
 static void database(struct ei_sql_parser *p, struct ei_statement *s) {
-    name(p, s);
+    database_name(p, s);
     if (s->kind == EI_STATEMENT_ALTER_DATABASE)
         (void)ei_lex_takes(p, "SET");
     ei_rule_comment_clause(p, s);
+    if (s->kind == EI_STATEMENT_CREATE_DATABASE && ei_lex_takes(p, "LOCATION"))
+        s->definition.location = ei_lex_string(p, "a path in quotes");
 }
 
 static void drop_database(struct ei_sql_parser *p, struct ei_statement *s) {
-    name(p, s);
+    database_name(p, s);
     s->cascade = !ei_lex_takes(p, "RESTRICT") && ei_lex_takes(p, "CASCADE");
 }
 
@@ -157,19 +188,12 @@ static void set(struct ei_sql_parser *p, struct ei_statement *s) {
     s->value = ei_lex_value(p, "a value");
 }
 
-/* [(FROM | IN) [connection.]database] */
-static void show_tables(struct ei_sql_parser *p, struct ei_statement *s) {
-    if (!ei_lex_takes(p, "FROM") && !ei_lex_takes(p, "IN"))
-        return;
-    s->table.database = ei_lex_name(p, "a name");
-    if (ei_lex_takes(p, "."))
-        s->table = (struct ei_table_name){s->table.database, ei_lex_name(p, "a name"), NULL};
-}
-
-/* [(FROM | IN) connection] */
-static void show_databases(struct ei_sql_parser *p, struct ei_statement *s) {
+/* [(FROM | IN) (catalog | [catalog.]database)] */
+static void show_in(struct ei_sql_parser *p, struct ei_statement *s) {
     if (ei_lex_takes(p, "FROM") || ei_lex_takes(p, "IN"))
-        s->table.catalog = ei_lex_name(p, "a connection");
+        s->table = database_of(p);
+    if (s->kind == EI_STATEMENT_SHOW_DATABASES && s->table.catalog == NULL)
+        s->table = (struct ei_table_name){s->table.database};
 }
 
 /* query | whatever may follow FROM */
@@ -181,7 +205,7 @@ static void describe(struct ei_sql_parser *p, struct ei_statement *s) {
     if (is_query)
         return;
     s->query = ei_arena_printf(p->arena, "FROM %s", s->query);
-    if (!ahead.failed && *ahead.at == '\0' && described.catalog == NULL)
+    if (!ahead.failed && *ahead.at == '\0')
         s->table = described;
 }
 
@@ -227,14 +251,14 @@ static const struct form {
     {"CREATE CONNECTION", EI_STATEMENT_CREATE_CONNECTION, connection, OR_REPLACE | IF_NOT_EXISTS},
     {"CREATE STREAM", EI_STATEMENT_CREATE_STREAM, create_stream, OR_REPLACE | IF_NOT_EXISTS},
     {"CREATE", EI_STATEMENT_CREATE_TABLE, unknown_object},
-    {"DROP TABLE", EI_STATEMENT_DROP_TABLE, table, IF_EXISTS},
+    {"DROP TABLE", EI_STATEMENT_DROP_TABLE, drop_table, IF_EXISTS},
     {"DROP EXTERNAL TABLE", EI_STATEMENT_DROP_TABLE, table, IF_EXISTS},
     {"DROP VIEW", EI_STATEMENT_DROP_VIEW, table, IF_EXISTS},
     {"DROP DATABASE", EI_STATEMENT_DROP_DATABASE, drop_database, IF_EXISTS},
     {"DROP SCHEMA", EI_STATEMENT_DROP_DATABASE, drop_database, IF_EXISTS},
     {"DROP CONNECTION", EI_STATEMENT_DROP_CONNECTION, name, IF_EXISTS},
     {"DROP STREAM", EI_STATEMENT_DROP_STREAM, name, IF_EXISTS},
-    {"ALTER TABLE", EI_STATEMENT_ALTER, ei_rule_alter, IF_EXISTS},
+    {"ALTER TABLE", EI_STATEMENT_ALTER, alter_table, IF_EXISTS},
     {"ALTER VIEW", EI_STATEMENT_ALTER, ei_rule_alter, IF_EXISTS},
     {"ALTER DATABASE", EI_STATEMENT_ALTER_DATABASE, database},
     {"ALTER STREAM", EI_STATEMENT_ALTER_STREAM, alter_stream, IF_EXISTS},
@@ -246,15 +270,18 @@ static const struct form {
     {"ANALYZE", EI_STATEMENT_ANALYZE, table},
     {"CACHE TABLE", EI_STATEMENT_CACHE, ei_rule_cache},
     {"UNCACHE TABLE", EI_STATEMENT_UNCACHE, table, IF_EXISTS},
-    {"USE", EI_STATEMENT_USE, name},
+    {"USE", EI_STATEMENT_USE, database_name},
     {"SET", EI_STATEMENT_SET, set},
     {"RESET", EI_STATEMENT_SET, reset},
     {"GRANT", EI_STATEMENT_GRANT, grant},
     {"REVOKE", EI_STATEMENT_REVOKE, grant},
-    {"SHOW TABLES", EI_STATEMENT_SHOW_TABLES, show_tables},
+    {"SHOW TABLES", EI_STATEMENT_SHOW_TABLES, show_in},
     {"SHOW ALL TABLES", EI_STATEMENT_SHOW_TABLES},
-    {"SHOW DATABASES", EI_STATEMENT_SHOW_DATABASES, show_databases},
-    {"SHOW SCHEMAS", EI_STATEMENT_SHOW_DATABASES, show_databases},
+    {"SHOW DATABASES", EI_STATEMENT_SHOW_DATABASES, show_in},
+    {"SHOW SCHEMAS", EI_STATEMENT_SHOW_DATABASES, show_in},
+    {"SHOW PARTITIONS", EI_STATEMENT_CALL, ei_rule_show_partitions},
+    {"MSCK REPAIR TABLE", EI_STATEMENT_CALL, ei_rule_repair},
+    {"REPAIR TABLE", EI_STATEMENT_CALL, ei_rule_repair},
     {"SHOW CONNECTIONS", EI_STATEMENT_SHOW_CONNECTIONS},
     {"SHOW STREAMS", EI_STATEMENT_SHOW_STREAMS, NULL, ALONE},
     {"SHOW GRANTS", EI_STATEMENT_SHOW_GRANTS},

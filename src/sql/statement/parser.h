@@ -50,5 +50,9 @@ ei_sql_rule ei_rule_alter, ei_rule_comment, ei_rule_comment_clause;
 /* parse_writes.c */
 ei_sql_rule ei_rule_insert, ei_rule_with, ei_rule_copy;
 ei_sql_rule ei_rule_update, ei_rule_delete, ei_rule_merge;
+/* parse_partitions.c. The last one follows ALTER TABLE name, and says whether it has taken a
+ * clause. */
+ei_sql_rule ei_rule_repair, ei_rule_show_partitions;
+bool ei_rule_partition_clause(struct ei_sql_parser *p, struct ei_statement *s);
 
 #endif

@@ -78,6 +78,10 @@ struct ei_table_name ei_lex_table(struct ei_sql_parser *p) {
     do
         name = (struct ei_table_name){name.database, name.name, ei_lex_name(p, "a name")};
     while (name.catalog == NULL && ei_lex_takes(p, "."));
+    while (name.catalog != NULL && ei_lex_takes(p, ".")) { /* a nested namespace */
+        name.database = ei_arena_printf(p->arena, "%s.%s", name.database, name.name);
+        name.name = ei_lex_name(p, "a name");
+    }
     return name;
 }
 

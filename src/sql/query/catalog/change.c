@@ -1,8 +1,9 @@
 /* The change of a catalog that a statement plans, and its commit together with a write. */
-#include "sql/query/catalog/kinds.h"
+#include "sql/query/catalog/plain/plain.h"
 
 #include "foundation/base/mem.h"
 #include "sql/statement/entry.h"
+#include "storage/table/iceberg/procedures.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -101,6 +102,13 @@ const char *ei_change_create(const struct ei_prepare_input *in, const char *key,
         out->change.alters = true;
         return ei_change_rows(in, there, out, e) == 0 ? d->location : NULL;
     }
+    if (there != NULL && catalog->sealed != NULL &&
+        (ei_format_is_open(there->format) || ei_format_is_open(d->format))) {
+        (void)ei_fail(
+            e, EI_UNSUPPORTED,
+            "%s cannot be replaced by a table with another format or location: drop it first", key);
+        return NULL;
+    }
     if ((directory = catalog->ops->stage(catalog, d, e)) == NULL || may_write(in, d, e) != 0 ||
         ei_change_replace(in, key, there, d, out, e) != 0)
         return NULL;
@@ -111,12 +119,35 @@ const char *ei_change_create(const struct ei_prepare_input *in, const char *key,
 
 static struct ei_table_catalog *catalog_of(const struct ei_prepare_input *in,
                                            const struct ei_prepared *p, struct ei_error *e) {
+    if (p->catalog != NULL)
+        return ei_catalog_reopen(in, p->catalog, e);
     return p->change.name.catalog != NULL ? ei_paths_catalog(in) : ei_masters_catalog(in);
+}
+
+/* The files of an Iceberg table go after its entry, unless they go with that anyway. */
+static int purge(const struct ei_prepare_input *in, struct ei_table_catalog *catalog,
+                 const struct ei_catalog_change *drop, struct ei_error *e) {
+    const struct ei_table_definition *d = NULL;
+    struct ei_table_ref table;
+    if (catalog->ops->reload(catalog, drop->name, &d, e) != 0)
+        return -1;
+    bool deletes = d != NULL && d->format != NULL && strcmp(d->format, "iceberg") == 0 &&
+                   !ei_table_is_own(d) &&
+                   (d->kind == EI_DEFINITION_EXTERNAL || strcmp(d->source, d->location) != 0);
+    if (deletes && (may_write(in, d, e) != 0 || ei_table_ref_of(in, d, &table, e) != 0))
+        return -1;
+    int rc = ei_table_catalog_change(catalog, drop, e);
+    return rc == 0 && deletes && ei_iceberg_purge(&table, e) != 0
+               ? ei_wrap(e, "%s is dropped, but its files stay", d->key)
+               : rc;
 }
 
 int ei_change_apply(const struct ei_prepare_input *in, const struct ei_prepared *p,
                     struct ei_error *e) {
     struct ei_table_catalog *catalog = catalog_of(in, p, e);
+    if (catalog != NULL && p->change.purge && p->definition == NULL &&
+        catalog->ops->reload != NULL && catalog->ops->update == NULL)
+        return purge(in, catalog, &p->change, e);
     return catalog != NULL ? ei_table_catalog_change(catalog, &p->change, e) : -1;
 }
 
@@ -220,7 +251,16 @@ int ei_change_commit(const struct ei_prepare_input *in, struct ei_prepared *p,
     if (p->definition == NULL)
         return ei_write_commit(p->write, e);
     struct pointer at = {catalog_of(in, p, e), p, EI_OK};
-    int rc = at.catalog != NULL ? commit_once(in, &at, e) : -1;
+    const struct ei_table_definition *fresh = NULL;
+    if (at.catalog == NULL)
+        return -1;
+    /* Its storage credentials may have expired while the job ran. */
+    if (p->catalog != NULL && ei_is_foreign_uri(p->write->target) &&
+        at.catalog->ops->reload(at.catalog, p->change.name, &fresh, e) != 0)
+        return -1;
+    if (!ei_definition_has_snapshots(p->definition))
+        return ei_plain_commit(&(struct ei_plain_table){in, at.catalog, p->definition}, p, e);
+    int rc = commit_once(in, &at, e);
     if (p->catalog == NULL)
         *unanswered = at.unanswered;
     if (rc == 0 || p->catalog == NULL || e->code != EI_OUTCOME_UNKNOWN)

@@ -1,10 +1,11 @@
 /* The implementations of sql/catalog. The masters' catalog is the root, and each connection in it
- * attaches another one. A new kind is a folder here and a line in kinds.c. */
+ * attaches another one. So may the settings of a Spark session. See README.md. */
 #ifndef EIDER_QUERY_CATALOG_KINDS_H
 #define EIDER_QUERY_CATALOG_KINDS_H
 
 #include "sql/catalog/table_catalog.h"
 #include "sql/query/internal.h"
+#include "sql/query/catalog/setting.h"
 
 /* A catalog lives in in->arena, and keeps the pointer. */
 struct ei_table_catalog *ei_masters_catalog(const struct ei_prepare_input *in);
@@ -12,9 +13,21 @@ struct ei_table_catalog *ei_paths_catalog(const struct ei_prepare_input *in);
 struct ei_table_catalog *ei_database_catalog(const struct ei_prepare_input *in,
                                              const char *connection);
 
-/* The catalog behind a connection, chosen by the scheme of its URL. */
-struct ei_table_catalog *ei_catalog_attach(const struct ei_prepare_input *in,
-                                           const char *connection, const char *url);
+/* *out stays NULL if the name, which it keeps, is that of no catalog. */
+int ei_catalog_attach(const struct ei_prepare_input *in, const char *name,
+                      struct ei_table_catalog **out, struct ei_error *e);
+/* An external catalog from its `sealed` settings, or NULL. */
+struct ei_table_catalog *ei_catalog_reopen(const struct ei_prepare_input *in, const char *sealed,
+                                           struct ei_error *e);
+/* The settings of a new connection as pairs, and its URL without secrets. 1: it is no catalog's
+ * URL. */
+int ei_catalog_connection(const struct ei_prepare_input *in, const struct ei_statement *s,
+                          struct ei_buf *pairs, struct ei_buf *shown, struct ei_error *e);
+int ei_catalog_spark_settings(const struct ei_prepare_input *in, struct ei_options *out,
+                              struct ei_error *e);
+/* Gives a job the storage credentials that its statement has got from catalogs. */
+int ei_catalog_equip_job(const struct ei_prepare_input *in, Eider__V1__JobSpec *job,
+                         struct ei_error *e);
 
 /* The message that stores the change's definition, without an asker. The caller frees it. */
 Eider__V1__CatalogCreate *ei_masters_request(const struct ei_catalog_change *change);

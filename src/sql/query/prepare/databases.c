@@ -47,7 +47,9 @@ static int put_database(struct request *r) {
     d.comment = given->comment != NULL || there == NULL ? given->comment : there->comment;
     d.statistics = there != NULL ? there->statistics : NULL;
     r->out->change.alters = there != NULL;
-    r->out->change.keeps_columns = !given->spark.declared;
+    r->out->change.keeps_columns = !given->spark.declared && given->location == NULL;
+    if (d.location != NULL && strstr(d.location, ":/") == NULL)
+        d.location = ei_arena_adopt(r->in->arena, ei_path_absolute(d.location, r->in->directory));
     if (ei_may_use(r->in, there, EI_MAY_CHANGE, r->e) != 0 ||
         (given->spark.declared && ei_definition_check(r->b, d.source, &d, r->e) != 0))
         return -1;

@@ -7,7 +7,8 @@
 #include "sql/query/prepare/columns.h"
 #include "sql/query/remote/remote.h"
 #include "storage/text/sql.h"
-#include "sql/query/catalog/kinds.h"
+#include "sql/query/catalog/plain/plain.h"
+#include "sql/catalog/documents.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -97,11 +98,97 @@ static int create_view(const struct ei_prepare_input *in, struct ei_binder *b,
     return rc == 0 ? 0 : ei_wrap(e, "CREATE VIEW %s", s->name);
 }
 
+static bool has_declared_columns(const struct ei_table_definition *found,
+                                 const struct ei_table_definition *d) {
+    for (size_t i = 0; i < d->columns.count; i++) {
+        const struct ei_table_column *c = &d->columns.items[i],
+                                     *same = ei_definition_column(found, c->name);
+        if (same == NULL || (c->spark_type != NULL && strcasecmp(c->type, same->type) != 0) ||
+            ei_catalog_key_index(d, c) != ei_catalog_key_index(found, c))
+            return false;
+    }
+    return d->columns.count == 0 || d->columns.count == found->columns.count;
+}
+
+/* Gives a name to the table that lies at the LOCATION already. 1: there is none. */
+static int register_table(const struct ei_prepare_input *in, const struct ei_statement *s,
+                          struct ei_prepared *out, struct ei_error *e) {
+    const struct ei_table_definition *given = &s->definition;
+    struct ei_table_catalog *catalog;
+    struct ei_table_definition *d = ei_definition_copy(in->arena, given), *found;
+    struct ei_table_snapshot snapshot;
+    if (ei_table_catalog_route(ei_masters_catalog(in), s->name, &d->name, &catalog, e) != 0)
+        return -1;
+    d->location = ei_arena_adopt(in->arena, ei_path_absolute(d->location, in->directory));
+    d->format = ei_arena_lower(in->arena, d->format);
+    d->key = s->name;
+    if (catalog->ops->stage(catalog, d, e) == NULL ||
+        ei_table_at(in, (struct ei_table_name){d->format, NULL, d->location}, d->format,
+                    d->location, &found, e) != 0)
+        return -1;
+    if (found == NULL)
+        return 1;
+    if (!has_declared_columns(found, given))
+        return ei_fail(
+            e, EI_INVALID,
+            "the table at %s has other columns or partitions than those declared: leave them out",
+            d->location);
+    for (size_t i = 0; i < given->properties.count; i++) {
+        const struct ei_option *p = &given->properties.items[i];
+        const char *value = ei_property(found->properties, p->key);
+        if (value == NULL || strcmp(value, p->value) != 0)
+            return ei_fail(
+                e, EI_INVALID,
+                "the table at %s has another value for the property %s: change it with ALTER TABLE",
+                d->location, p->key);
+    }
+    if (ei_file_ends_with(found->source,
+                          ".json")) { /* from now on the catalog names the current one */
+        if (ei_managed_open(in, found, &snapshot, e) != 0)
+            return -1;
+        found->location = ei_arena_strdup(in->arena, snapshot.directory);
+        ei_table_snapshot_release(&snapshot);
+    } else if (d->source[0] == '\0') {
+        return ei_fail(e, EI_EXISTS,
+                       "there is a table at %s already: to register it, give its current metadata "
+                       "file as the LOCATION",
+                       d->location);
+    }
+    out->has_rows = s->explain;
+    return ei_change_replace(in, s->name, NULL, found, out, e);
+}
+
+/* A SparkSessionCatalog keeps its Iceberg tables in a catalog of their own. */
+static int choose_catalog(const struct ei_prepare_input *in, struct ei_statement *s,
+                          struct ei_error *e) {
+    struct ei_table_catalog *root = ei_masters_catalog(in), *iceberg = NULL;
+    size_t prefix = strncmp(s->name, EI_SESSION_CATALOG ":", sizeof EI_SESSION_CATALOG) == 0
+                        ? sizeof EI_SESSION_CATALOG
+                        : 0;
+    const char *name = s->name + prefix;
+    if (s->definition.format == NULL || strcasecmp(s->definition.format, "iceberg") != 0 ||
+        strchr(name, ':') != NULL)
+        return 0;
+    int rc = root->ops->attached(root, EI_SESSION_ICEBERG, &iceberg, e);
+    if (iceberg != NULL)
+        s->name = ei_arena_printf(in->arena, EI_SESSION_ICEBERG ":%s%s",
+                                  strchr(name, '.') != NULL ? "" : "default.", name);
+    return rc;
+}
+
 static int create_table(const struct ei_prepare_input *in, struct ei_binder *b,
                         const struct ei_statement *s, const struct ei_table_definition *there,
                         struct ei_prepared *out, struct ei_error *e) {
     int go = may_create(in, s, false, there, out, e);
-    return go <= 0 ? go : ei_create_statement(in, b, s, there, out, e);
+    struct ei_statement own = *s;
+    if (go > 0 && there == NULL && choose_catalog(in, &own, e) != 0)
+        return -1;
+    if (go > 0)
+        go = ei_plain_create(in, b, &own, there, out, e);
+    if (go > 0 && !s->or_replace && s->query == NULL && s->call.procedure == NULL &&
+        s->definition.location != NULL && ei_format_is_open(s->definition.format))
+        go = register_table(in, &own, out, e);
+    return go <= 0 ? go : ei_create_statement(in, b, &own, there, out, e);
 }
 
 static int drop(const struct ei_prepare_input *in, const struct ei_statement *s,

@@ -9,7 +9,7 @@
 #include "sql/query/prepare/size.h"
 #include "sql/query/remote/remote.h"
 #include "storage/text/sql.h"
-#include "sql/query/catalog/kinds.h"
+#include "sql/query/catalog/plain/plain.h"
 #include "sql/query/prepare/names.h"
 
 #include <ctype.h>
@@ -361,6 +361,9 @@ static int by_kind(const struct ei_prepare_input *in, struct ei_binder *b,
         return pivot_values(in, b, question, out, e);
     if (ei_is_remote_statement(in, s))
         return ei_remote_statement(in, b, s, out, e);
+    int rc = ei_plain_statement(in, b, s, out, e);
+    if (rc <= 0)
+        return rc;
     switch (s->kind) {
     case EI_STATEMENT_DESCRIBE:
         return describe_statement(in, b, s, out, e);
@@ -467,6 +470,9 @@ static int resolve(const struct ei_prepare_input *in, struct ei_statement *s, st
         s->copy.target = ei_arena_adopt(in->arena, target);
     if (check_explain(s, e) != 0 || ei_remote_resolve(in, s, e) != 0)
         return -1;
+    if (s->kind == EI_STATEMENT_DESCRIBE && s->table.catalog != NULL &&
+        ei_table_resolve(in, s->table, false, e) == NULL)
+        s->table.name = NULL; /* DuckDB has catalogs of its own */
     if (s->table.name != NULL && !ei_is_remote_statement(in, s) &&
         (s->name = ei_table_resolve(in, s->table, creates(s), e)) == NULL)
         return -1;
@@ -498,6 +504,8 @@ static int prepare(const struct ei_prepare_input *in, struct ei_prepared *out, s
         if (rc == 0 && out->spec != NULL)
             rc = ei_size_fit_job(out->spec, e);
     }
+    if (rc == 0 && out->spec != NULL)
+        rc = ei_catalog_equip_job(in, out->spec, e);
     ei_binder_destroy(b);
     return rc;
 }

@@ -3,6 +3,7 @@
  * every task; none that reach for files, memory or threads. */
 #include "sql/query/engine.h"
 #include "foundation/base/mem.h"
+#include "sql/query/catalog/setting.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +54,8 @@ int ei_settings_sql(const struct ei_prepare_input *in, char **out, struct ei_err
     for (size_t i = 0; i < in->settings.count; i++) {
         const struct ei_setting *s = &in->settings.items[i];
         const char *name = allowed(s->name);
-        if (s->value == NULL || strcmp(s->name, EI_SETTING_DATABASE) == 0)
+        if (s->value == NULL || strcmp(s->name, EI_SETTING_DATABASE) == 0 ||
+            strcmp(s->name, EI_SETTING_CATALOGS) == 0)
             continue; /* as it was; or not DuckDB's */
         if (name == NULL)
             rc = refuse(s->name, e);

@@ -3,6 +3,7 @@
 #include "sql/query/internal.h"
 #include "sql/plan/tree.h"
 #include "foundation/base/mem.h"
+#include "sql/query/catalog/plain/plain.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -92,6 +93,8 @@ static int expand_table(struct expander *x, struct json_object *node, const stru
         with = with->next;
     if (with != NULL && !with->outer && !in_main)
         return 0;
+    if (ei_plain_as_view(ei_binder_input(x->b), &entry, x->e) != 0)
+        return -1;
     if (entry != NULL && entry->kind == EI_DEFINITION_VIEW)
         return expand_view(x, node, entry, scope, depth);
     if (with != NULL)

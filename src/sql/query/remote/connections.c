@@ -6,6 +6,7 @@
 #include "storage/connector/secret.h"
 #include "sql/query/engine.h"
 #include "sql/query/prepare/names.h"
+#include "sql/catalog/settings.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,10 @@ static int find_settings(const void *data, const char *name, enum ei_remote_acce
     in.arena = &arena;
     const struct ei_table_definition *d = ei_connection_find(&in, name);
     int rc = d != NULL ? ei_may_use(&in, d, ACTIONS[access], e) : ei_connection_missing(name, e);
+    if (rc == 0 && d != NULL && ei_catalog_url_is_known(d->comment))
+        rc = ei_fail(e, EI_INVALID,
+                     "the connection %s is a catalog: name its tables as %s.DATABASE.TABLE", name,
+                     name);
     if (rc == 0 && d != NULL &&
         ei_secret_open(EI_SECRET_CONNECTION, d->key, d->source, settings, e) != 0)
         rc = ei_wrap(e, "connection %s", name);

@@ -237,23 +237,23 @@ static int make_entry(const struct ei_prepare_input *in, struct ei_binder *b,
                       const struct ei_statement *s, struct ei_prepared *out, struct ei_error *e) {
     const char *name = s->name;
     const struct ei_table_definition *there = ei_connection_find(in, name);
-    struct ei_buf settings = {0}, text = {0};
+    struct ei_buf settings = {0}, text = {0}, url = {0};
     char *entry_name = there != NULL ? ei_strdup(there->key) : ei_asprintf("%s:", name);
-    int rc = read_settings(in, b, s, &settings, e);
+    int rc = ei_catalog_connection(in, s, &settings, &url, e);
+    if (rc > 0 && (rc = read_settings(in, b, s, &settings, e)) == 0)
+        ei_settings_print_url(&settings, &url);
     if (rc == 0)
         rc =
             ei_secret_seal(EI_SECRET_CONNECTION, entry_name, settings.data, settings.len, &text, e);
     if (rc == 0) {
-        struct ei_buf url = {0};
-        ei_settings_print_url(&settings, &url);
         const struct ei_table_definition d = {
             .kind = EI_DEFINITION_CONNECTION, .source = text.data, .comment = url.data};
         out->change.alters = out->change.keeps_columns = true;
         rc = ei_change_plan(in, EI_CATALOG_CONNECTIONS,
                             there != NULL ? there->name : (struct ei_table_name){.name = name},
                             there, &d, out, e);
-        ei_buf_release(&url);
     }
+    ei_buf_release(&url);
     ei_pairs_wipe(&settings);
     ei_buf_release(&text);
     free(entry_name);

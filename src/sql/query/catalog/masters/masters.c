@@ -6,6 +6,7 @@
 #include "sql/query/catalog/master_calls.h"
 #include "sql/query/prepare/columns.h"
 #include "sql/query/remote/remote.h"
+#include "sql/catalog/settings.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -192,14 +193,11 @@ static int attached(struct ei_table_catalog *c, const char *name, struct ei_tabl
             *out = m->attached.items[i];
             return 0;
         }
-    const struct ei_table_definition *entry =
-        ei_word_in(name, "default main " EI_SESSION_CATALOG " " EI_SESSION_ICEBERG)
-            ? NULL
-            : ei_connection_find(m->in, name);
-    if (entry != NULL) {
-        *out = ei_catalog_attach(m->in, ei_arena_strdup(c->arena, name), entry->comment);
+    *out = NULL;
+    if (ei_catalog_attach(m->in, ei_arena_strdup(c->arena, name), out, e) != 0)
+        return -1;
+    if (*out != NULL)
         EI_LIST_ADD(c->arena, &m->attached, *out);
-    }
     return ei_catalog_failure(m->in->catalog, e);
 }
 
@@ -260,25 +258,55 @@ static int put(struct ei_table_catalog *c, const struct ei_catalog_change *chang
     return rc;
 }
 
-/* A managed table lies in TABLES/NAME-TOKEN; the token keeps it from the files of its predecessors.
- * One with a LOCATION commits there, so that engines that know only the path see the same table. */
+/* PARENT/NAME-TOKEN; the token keeps a table from the files of its predecessors. */
+static const char *new_directory(struct ei_arena *a, const char *parent, const char *name) {
+    char *leaf = ei_arena_strndup(a, name, strnlen(name, DIRECTORY_NAME_MAX));
+    for (char *p = leaf; *p != '\0'; p++)
+        if (!isalnum((unsigned char)*p))
+            *p = '_';
+    return ei_arena_printf(a, "%s/%s-%08x", parent, leaf, (unsigned)ei_random_u64());
+}
+
+/* Files in the LOCATION of a database are the user's, so other engines can reach them. */
+static const char *stage_below(struct ei_arena *a, const char *parent, const char *name,
+                               struct ei_table_definition *d, struct ei_error *e) {
+    if (!ei_format_is_open(d->format)) {
+        (void)ei_fail(e, EI_UNSUPPORTED,
+                      "%s is in a database with a LOCATION, so it needs USING delta, USING iceberg "
+                      "or a LOCATION of its own",
+                      d->key);
+        return NULL;
+    }
+    d->kind = EI_DEFINITION_EXTERNAL;
+    d->location = new_directory(a, ei_catalog_path(a, parent), name);
+    d->source = strcmp(d->format, "delta") == 0 ? d->location : "";
+    return d->location;
+}
+
+/* A table with a LOCATION commits there, so that engines that know only the path see the same
+ * table. */
 static const char *stage(struct ei_table_catalog *c, struct ei_table_definition *d,
                          struct ei_error *e) {
     const struct ei_query_host *h = input_of(c)->host;
     bool open = ei_format_is_open(d->format);
     if (ei_managed_format(d->format, e) == NULL)
         return NULL;
+    const struct ei_table_definition *database = NULL;
+    const char *dot = strchr(d->key, '.');
+    if (dot != NULL && d->location == NULL &&
+        get(c, EI_CATALOG_DATABASES,
+            (struct ei_table_name){.database =
+                                       ei_arena_strndup(c->arena, d->key, (size_t)(dot - d->key))},
+            &database, e) != 0)
+        return NULL;
+    if (database != NULL && database->location != NULL)
+        return stage_below(c->arena, database->location, dot + 1, d, e);
     d->kind = open && d->location != NULL ? EI_DEFINITION_EXTERNAL : EI_DEFINITION_MANAGED;
     if (d->kind == EI_DEFINITION_EXTERNAL)
         return d->source = d->location;
     bool in_store = !h->tables_shared && ei_agent_has_store(h->agent);
-    char *leaf = ei_arena_strndup(c->arena, d->key, strnlen(d->key, DIRECTORY_NAME_MAX));
-    for (char *p = leaf; *p != '\0'; p++)
-        if (!isalnum((unsigned char)*p))
-            *p = '_';
     const char *directory =
-        ei_arena_printf(c->arena, "%s/%s-%08x", in_store ? EI_STORE_TABLES : h->tables_dir, leaf,
-                        (unsigned)ei_random_u64());
+        new_directory(c->arena, in_store ? EI_STORE_TABLES : h->tables_dir, d->key);
     d->location = open ? directory : NULL;
     d->source = open && strcmp(d->format, "delta") == 0 ? directory : "";
     return directory;

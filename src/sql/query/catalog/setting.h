@@ -1,0 +1,14 @@
+/* How a Spark session tells its statements of the catalogs that it configures. */
+#ifndef EIDER_QUERY_CATALOG_SETTING_H
+#define EIDER_QUERY_CATALOG_SETTING_H
+
+#include "foundation/base/map.h"
+#include "sql/query/session.h"
+
+#define EI_SETTING_CATALOGS "catalogs"
+
+/* From all of Spark's settings. The value is encrypted, so a stream may store it. */
+struct ei_setting ei_catalogs_setting(struct ei_arena *a, const char *user,
+                                      const struct ei_map *spark);
+
+#endif
