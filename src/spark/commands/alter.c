@@ -1,6 +1,6 @@
 /* DROP, ALTER and COMMENT for tables and views, and the statements about databases. */
 #include "foundation/base/mem.h"
-#include "spark/commands/commands.h"
+#include "spark/commands/open.h"
 
 #include <string.h>
 #include <strings.h>
@@ -91,6 +91,8 @@ int ei_alter_table(struct ei_compiler *c, const struct ei_spark_command *command
     struct ei_object *o = need_altered(c, command);
     if (o == NULL)
         return -1;
+    if (ei_is_open(o))
+        return ei_open_alter(c, command, o, deed);
     change_properties(c, command, o);
     o->schema_mode = command->key != NULL ? command->key : o->schema_mode;
     return redefine(c, o, deed);
@@ -208,6 +210,10 @@ int ei_alter_columns(struct ei_compiler *c, const struct ei_spark_command *comma
     struct layout l = {c, ei_need_stored_table(c, command->name, "ALTER TABLE")};
     const struct ei_rel *rows = l.table != NULL ? ei_read_object(c, l.table) : NULL;
     if (rows == NULL)
+        return -1;
+    if (ei_is_open(l.table))
+        return ei_open_alter(c, command, l.table, deed);
+    if (ei_refuse_open_features(c, command->changes, command->columns) != 0)
         return -1;
     l.rewrites = command->kind != EI_COMMAND_ALTER_COLUMNS;
     for (size_t i = 0; i < rows->columns.count; i++)

@@ -1,6 +1,6 @@
 /* UPDATE, DELETE, MERGE and TRUNCATE become typed statements, with Spark's
  * types and expressions. Every column is named by its id there. */
-#include "spark/commands/commands.h"
+#include "spark/commands/open.h"
 
 #include "foundation/base/mem.h"
 #include "spark/emit/emit.h"
@@ -14,6 +14,8 @@ struct change {
     struct ei_attributes columns;                /* of both */
     struct ei_strings names;                     /* their SQL */
     struct ei_statement_merge *merge;
+    struct ei_statement *statement;
+    bool evolves;
 };
 
 /* Returns the names of the columns under this alias. */
@@ -27,6 +29,13 @@ static struct ei_strings name_columns(struct change *x, const char *alias,
         EI_APPEND(x->c, &x->names, ei_format(x->c, "%s.c%u", alias, a->id));
     }
     return names;
+}
+
+static struct ei_statement *add_statement(struct change *x, enum ei_statement_kind kind,
+                                          struct ei_spark_deed *deed) {
+    return ei_is_open(x->table)
+               ? ei_open_statement(x->c, deed, kind, x->table, (struct ei_options){0})
+               : ei_deed_add_for(x->c, deed, kind, x->table);
 }
 
 static int begin(struct change *x, enum ei_statement_kind kind, const char *alias,
@@ -43,7 +52,10 @@ static int begin(struct change *x, enum ei_statement_kind kind, const char *alia
         x->target = ei_analyze(x->c, ei_rel_alias(x->c, x->target, alias, (struct ei_strings){0}));
     if (x->target == NULL)
         return -1;
-    x->merge = &ei_deed_add_for(x->c, deed, kind, x->table)->merge;
+    if ((x->statement = add_statement(x, kind, deed)) == NULL)
+        return -1;
+    deed->returns_result = ei_is_delta(x->table);
+    x->merge = &x->statement->merge;
     x->merge->alias = "target";
     x->merge->column_aliases = name_columns(x, "target", x->target);
     return 0;
@@ -77,18 +89,39 @@ static int put_condition(struct change *x, const struct ei_rel *input,
     if (e != NULL && e->type->kind != EI_SPARK_BOOLEAN && e->type->kind != EI_SPARK_NULL)
         return EI_REJECT(x->c, "DATATYPE_MISMATCH.FILTER_NOT_BOOLEAN",
                          "The condition \"%s\" is not a boolean.", e->text);
+    if (e != NULL && x->statement->commit.condition == NULL)
+        x->statement->commit.condition = e->text;
     return put_expr(x, e, sql);
 }
 
 /* ---- assignments ---- */
 
+static struct ei_strings target_path(const struct change *x, const struct ei_assignment *a) {
+    struct ei_strings path = a->target, qualifier = x->target->columns.items[0].qualifier;
+    for (size_t i = 0; i < qualifier.count; i++)
+        if (path.count > 1 && ei_same_name(x->c, path.items[0], qualifier.items[i]))
+            path = (struct ei_strings){path.items + 1, path.count - 1};
+    return path;
+}
+
+/* NULL: the source has no such column or field. */
+static const struct ei_spark_type *source_type(const struct change *x, struct ei_strings path) {
+    const struct ei_spark_type *type = NULL;
+    for (size_t i = 0; i < x->source->columns.count; i++)
+        if (ei_same_name(x->c, x->source->columns.items[i].name, path.items[0]))
+            type = x->source->columns.items[i].type;
+    for (size_t i = 1; type != NULL && i < path.count; i++) {
+        type = type->kind == EI_SPARK_STRUCT ? type->child : NULL;
+        while (type != NULL && !ei_same_name(x->c, type->name, path.items[i]))
+            type = type->next;
+    }
+    return type;
+}
+
 /* t.a, a, or a field such as a.b; the value of the whole column goes into `values`. */
 static int assign(struct change *x, const struct ei_assignment *a, const struct ei_expr **values) {
     struct ei_compiler *c = x->c;
-    struct ei_strings path = a->target, qualifier = x->target->columns.items[0].qualifier;
-    for (size_t i = 0; i < qualifier.count; i++)
-        if (path.count > 1 && ei_same_name(c, path.items[0], qualifier.items[i]))
-            path = (struct ei_strings){path.items + 1, path.count - 1};
+    const struct ei_strings path = target_path(x, a);
     int place = ei_need_column(c, x->table, path.items[0]);
     if (place < 0)
         return -1;
@@ -97,6 +130,10 @@ static int assign(struct change *x, const struct ei_assignment *a, const struct 
     if (path.count == 1 && values[place] != NULL)
         return EI_REJECT(c, "DATATYPE_MISMATCH.INVALID_ROW_LEVEL_OPERATION_ASSIGNMENTS",
                          "Multiple assignments for `%s`.", column->name);
+    if (path.count > 1 && (size_t)place >= x->target->columns.count)
+        return EI_REFUSE(
+            c, "Setting a field of the new column `%s` is not supported: set the whole column",
+            column->name);
     if (path.count > 1) {
         const struct ei_expr *whole = values[place] != NULL
                                           ? values[place]
@@ -119,6 +156,9 @@ static const struct ei_expr **values_of(struct change *x, struct ei_assignments 
         if (assign(x, &list.items[i], values) != 0)
             return NULL;
     for (size_t i = 0; star && i < x->table->columns.count; i++) {
+        if ((x->evolves || ei_is_computed(&x->table->columns.items[i])) &&
+            source_type(x, ei_strings_of(x->c, x->table->columns.items[i].name)) == NULL)
+            continue;
         values[i] =
             ei_analyze_expr(x->c, x->source, ei_expr_name(x->c, x->table->columns.items[i].name));
         if (values[i] == NULL)
@@ -134,9 +174,10 @@ static int put_values(struct change *x, const struct ei_rel *input, struct ei_as
     for (size_t i = 0; values != NULL && i < x->table->columns.count; i++) {
         const struct ei_column_definition *d = &x->table->columns.items[i];
         const char *sql;
-        if (values[i] == NULL && w->side != EI_DML_ONLY_SOURCE)
+        if (values[i] == NULL && (w->side != EI_DML_ONLY_SOURCE || ei_is_open(x->table)))
             continue;
-        if (put_expr(x, ei_store_value(x->c, input, values[i], d, star), &sql) != 0)
+        if (put_expr(x, ei_store_value(x->c, input, values[i], d, star || ei_is_open(x->table)),
+                     &sql) != 0)
             return -1;
         EI_APPEND(x->c, &w->columns, d->name);
         EI_APPEND(x->c, &w->values, sql);
@@ -148,7 +189,7 @@ static int put_values(struct change *x, const struct ei_rel *input, struct ei_as
 
 int ei_update(struct ei_compiler *c, const struct ei_spark_command *command,
               struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_stored_table(c, command->name, "UPDATE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "UPDATE")};
     if (begin(&x, EI_STATEMENT_UPDATE, command->alias, deed) != 0)
         return -1;
     struct ei_when_clause *w = add_clause(&x, EI_DML_ONLY_TARGET, EI_DML_WRITE);
@@ -167,19 +208,17 @@ static int delete_rows(struct change *x, const char *alias, const struct ei_expr
 
 int ei_delete(struct ei_compiler *c, const struct ei_spark_command *command,
               struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_stored_table(c, command->name, "DELETE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "DELETE")};
     return delete_rows(&x, command->alias, command->value, deed);
 }
 
 int ei_truncate(struct ei_compiler *c, const struct ei_spark_command *command,
                 struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_stored_table(c, command->name, "TRUNCATE TABLE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "TRUNCATE TABLE")};
     if (x.table == NULL)
         return -1;
-    if (command->partition.count == 0) {
-        (void)ei_deed_add_for(c, deed, EI_STATEMENT_TRUNCATE, x.table);
-        return 0;
-    }
+    if (command->partition.count == 0)
+        return add_statement(&x, EI_STATEMENT_TRUNCATE, deed) != NULL ? 0 : -1;
     if (x.table->kind == EI_OBJECT_EXTERNAL)
         return EI_REFUSE(
             c,
@@ -229,15 +268,39 @@ static int put_clause(struct change *x, const struct ei_merge_clause *clause) {
     return clause->deletes ? 0 : put_values(x, input, clause->assignments, clause->star, w);
 }
 
+/* The table gets the columns and fields of the source that a clause sets. */
+static int evolve(struct change *x, const struct ei_spark_command *command) {
+    struct ei_compiler *c = x->c;
+    x->evolves = command->evolves ||
+                 (ei_is_delta(x->table) && ei_open_evolves(c, x->table, command->options));
+    if (x->evolves && !ei_is_open(x->table))
+        return EI_REFUSE(c, "MERGE WITH SCHEMA EVOLUTION is not supported for this table: create "
+                            "it USING delta or iceberg");
+    for (size_t k = 0; x->evolves && k < command->clauses.count; k++) {
+        const struct ei_merge_clause *clause = &command->clauses.items[k];
+        for (size_t i = 0;
+             i < (clause->star ? x->source->columns.count : clause->assignments.count); i++) {
+            const struct ei_strings path = clause->star
+                                               ? ei_strings_of(c, x->source->columns.items[i].name)
+                                               : target_path(x, &clause->assignments.items[i]);
+            const struct ei_spark_type *type = source_type(x, path);
+            if (type != NULL && ei_open_evolve(c, x->table, path, type, x->statement) != 0)
+                return -1;
+        }
+    }
+    return 0;
+}
+
 int ei_merge_into(struct ei_compiler *c, const struct ei_spark_command *command,
                   struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_stored_table(c, command->name, "MERGE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "MERGE")};
     if (x.table != NULL && (command->value == NULL || command->clauses.count == 0))
         return EI_REJECT(c, "NO_MERGE_ACTION_SPECIFIED",
                          "MERGE needs a condition and a WHEN clause.");
     bool failed = begin(&x, EI_STATEMENT_MERGE, command->alias, deed) != 0 ||
                   put_source(&x, ei_analyze(c, command->query)) != 0 ||
-                  put_condition(&x, x.both, command->value, &x.merge->on) != 0;
+                  put_condition(&x, x.both, command->value, &x.merge->on) != 0 ||
+                  evolve(&x, command) != 0;
     for (size_t i = 0; !failed && i < command->clauses.count; i++)
         failed = put_clause(&x, &command->clauses.items[i]) != 0;
     return failed ? -1 : 0;

@@ -1,5 +1,5 @@
 /* CREATE TABLE, and df.write.saveAsTable() and its kin. */
-#include "spark/commands/commands.h"
+#include "spark/commands/open.h"
 #include "spark/commands/remote.h"
 
 #include "foundation/base/mem.h"
@@ -109,8 +109,7 @@ int ei_redefine_external(struct ei_compiler *c, const struct ei_object *o,
 
 /* ---- new tables ---- */
 
-/* 1: go on; 0: there is nothing to do. `o` then has nothing of the table that it replaces. */
-static int make_room(struct ei_compiler *c, struct ei_object *o, enum ei_save_mode mode) {
+int ei_make_room(struct ei_compiler *c, struct ei_object *o, enum ei_save_mode mode) {
     if (ei_check_new(c, o) != 0)
         return -1;
     if (o->kind != EI_OBJECT_MISSING && mode == EI_SAVE_IGNORE)
@@ -268,6 +267,8 @@ static int take_clauses(struct ei_compiler *c, const struct ei_spark_command *co
     if (location == NULL)
         return 0;
     o->location = ei_io_absolute_path(c, ei_io_given_path(c, location));
+    if (ei_format_is_open(ei_new_format(c, o, o->format)))
+        return 0;
     o->layout = ei_io_options(c, o->format, true, o->options, &parsed);
     return o->layout != NULL ? 0 : -1;
 }
@@ -282,13 +283,24 @@ int ei_create_table(struct ei_compiler *c, const struct ei_spark_command *comman
         ei_no_table(c, command->name);
         return -1;
     }
-    int go = make_room(c, o,
-                       command->replace         ? EI_SAVE_RECREATE
-                       : command->if_not_exists ? EI_SAVE_IGNORE
-                                                : EI_SAVE_CREATE);
-    if (go <= 0)
-        return go;
-    return take_clauses(c, command, o) == 0 ? create(c, o, command->replace, rows, deed) : -1;
+    struct ei_save save = {.mode = command->replace         ? EI_SAVE_RECREATE
+                                   : command->if_not_exists ? EI_SAVE_IGNORE
+                                                            : EI_SAVE_CREATE,
+                           .changes = command->changes,
+                           .cluster_by = command->cluster_by,
+                           .given = command->options};
+    const char *usual = ei_new_format(c, o, NULL);
+    int go = ei_make_room(c, o, save.mode);
+    if (go <= 0 || take_clauses(c, command, o) != 0)
+        return go == 0 ? 0 : -1;
+    const char *format = o->format != NULL ? ei_new_format(c, o, o->format) : usual;
+    if (ei_format_is_open(format) && o->remote.count == 0) {
+        o->format = format;
+        return ei_open_create(c, o, &save, rows, deed);
+    }
+    return ei_refuse_open_features(c, command->changes, command->columns) == 0
+               ? create(c, o, command->replace, rows, deed)
+               : -1;
 }
 
 static int save_into(struct ei_compiler *c, struct ei_strings name, const struct ei_save *save,
@@ -312,7 +324,8 @@ int ei_save_table(struct ei_compiler *c, struct ei_strings name, const struct ei
                   const struct ei_rel *rows, struct ei_spark_deed *out) {
     struct ei_object *o =
         save->must_exist ? ei_find_table(c, name) : ei_find_permanent(c, name, "");
-    if (o == NULL || ei_outdate_table(c, name, out) != 0)
+    if (o == NULL || ei_outdate_table(c, name, out) != 0 ||
+        ei_refuse_open_features(c, save->changes, (struct ei_column_definitions){0}) != 0)
         return -1;
     if (o->remote.count > 0 && !save->must_exist && save->keys.count == 0 && save->path == NULL)
         return ei_io_write_connector(c, "jdbc", o->remote, ei_io_connector_mode(save->mode), rows,
@@ -330,11 +343,12 @@ int ei_save_table(struct ei_compiler *c, struct ei_strings name, const struct ei
         ei_no_table(c, name);
         return -1;
     }
-    int go = make_room(c, o, save->mode);
+    int go = ei_make_room(c, o, save->mode);
     if (go <= 0)
         return go;
     o->format = save->format;
     o->partition_by = save->keys;
+    o->properties = save->properties;
     o->location = save->path != NULL ? ei_io_absolute_path(c, save->path) : NULL;
     o->layout = save->path != NULL ? save->options : NULL;
     return create(c, o, save->mode == EI_SAVE_RECREATE, rows, out);

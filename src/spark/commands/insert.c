@@ -1,5 +1,5 @@
 /* INSERT, and Spark's rules for a value on its way into a column. */
-#include "spark/commands/commands.h"
+#include "spark/commands/open.h"
 #include "spark/commands/remote.h"
 
 #include "spark/emit/emit.h"
@@ -32,28 +32,68 @@ static bool has_same_fields(const struct ei_compiler *c, const struct ei_spark_t
         if ((a->name != NULL && b->name != NULL && !ei_same_name(c, a->name, b->name)) ||
             !has_same_fields(c, a, b))
             return false;
-    return true;
+    return a == NULL && b == NULL;
+}
+
+static const struct ei_expr *fields_by_name(struct ei_compiler *c, const struct ei_expr *e,
+                                            const struct ei_spark_type *from,
+                                            const struct ei_spark_type *to, bool fills);
+
+static const struct ei_expr *elements_by_name(struct ei_compiler *c, const struct ei_expr *array,
+                                              const struct ei_spark_type *from,
+                                              const struct ei_spark_type *to, bool fills) {
+    struct ei_expr *parameter = ei_expr_new(c, EI_EXPR_VARIABLE, (struct ei_exprs){0});
+    parameter->name = ei_format(c, "element_%u", ei_compiler_id(c));
+    const struct ei_expr *body =
+        fields_by_name(c, ei_expr_name(c, parameter->name), from, to, fills);
+    return body != NULL ? ei_expr_call(c, "transform",
+                                       EI_EXPRS(c, array,
+                                                ei_expr_new(c, EI_EXPR_LAMBDA,
+                                                            EI_EXPRS(c, body, parameter))))
+                        : NULL;
+}
+
+static const struct ei_spark_type *field_named(const struct ei_compiler *c,
+                                               const struct ei_spark_type *t, const char *name) {
+    const struct ei_spark_type *field = t->child;
+    while (field != NULL && !ei_same_name(c, field->name, name))
+        field = field->next;
+    return field;
 }
 
 /* A cast goes by position, so fields in another order are put in the column's order first. */
 static const struct ei_expr *fields_by_name(struct ei_compiler *c, const struct ei_expr *e,
                                             const struct ei_spark_type *from,
-                                            const struct ei_spark_type *to) {
+                                            const struct ei_spark_type *to, bool fills) {
     struct ei_exprs args = {0};
     if (from->kind != to->kind || has_same_fields(c, from, to))
         return e;
-    for (const struct ei_spark_type *wanted = to->child; wanted != NULL; wanted = wanted->next) {
-        const struct ei_spark_type *given = to->kind == EI_SPARK_STRUCT ? from->child : NULL;
-        while (given != NULL && !ei_same_name(c, given->name, wanted->name))
-            given = given->next;
-        if (given == NULL || ei_type_count(from) != ei_type_count(to))
+    if (to->kind == EI_SPARK_ARRAY)
+        return elements_by_name(c, e, from->child, to->child, fills);
+    if (to->kind == EI_SPARK_MAP) {
+        const struct ei_expr *keys = elements_by_name(
+            c, ei_expr_call(c, "map_keys", EI_EXPRS(c, e)), from->child, to->child, fills);
+        const struct ei_expr *values =
+            elements_by_name(c, ei_expr_call(c, "map_values", EI_EXPRS(c, e)), from->child->next,
+                             to->child->next, fills);
+        return keys != NULL && values != NULL
+                   ? ei_expr_call(c, "map_from_arrays", EI_EXPRS(c, keys, values))
+                   : NULL;
+    }
+    for (const struct ei_spark_type *given = from->child; given != NULL; given = given->next)
+        if (field_named(c, to, given->name) == NULL ||
+            (!fills && ei_type_count(from) != ei_type_count(to)))
             return ei_analysis_error(
                 c, "INCOMPATIBLE_DATA_FOR_TABLE.CANNOT_FIND_DATA",
                 "Cannot write \"%s\" by name into a column of the type \"%s\".",
                 ei_type_sql_name(c->arena, from), ei_type_sql_name(c->arena, to));
+    for (const struct ei_spark_type *wanted = to->child; wanted != NULL; wanted = wanted->next) {
+        const struct ei_spark_type *given = field_named(c, from, wanted->name);
         const struct ei_expr *name = ei_literal_string(c, wanted->name);
         const struct ei_expr *field =
-            fields_by_name(c, ei_expr_call(c, "[]", EI_EXPRS(c, e, name)), given, wanted);
+            given == NULL ? ei_literal_null(c, wanted)
+                          : fields_by_name(c, ei_expr_call(c, "[]", EI_EXPRS(c, e, name)), given,
+                                           wanted, fills);
         if (field == NULL)
             return NULL;
         EI_APPEND(c, &args, name);
@@ -71,7 +111,8 @@ const struct ei_expr *ei_store_value(struct ei_compiler *c, const struct ei_rel 
         ei_type_as_nullable(c->arena, ei_type_without_lengths(c->arena, column->type));
     const struct ei_expr *e = value != NULL ? value : default_of(c, column);
     e = e != NULL ? ei_analyze_expr(c, value != NULL ? input : NULL, e) : NULL;
-    if (e != NULL && by_name && (e = fields_by_name(c, e, e->type, to)) != NULL)
+    if (e != NULL && by_name &&
+        (e = fields_by_name(c, e, e->type, to, column->fills_fields)) != NULL)
         e = ei_analyze_expr(c, input, e);
     if (e == NULL)
         return NULL;
@@ -281,9 +322,14 @@ static const struct ei_rel *rows_of(struct ei_compiler *c, const struct ei_spark
         return NULL;
     for (size_t i = 0; i < rows->columns.count; i++) {
         EI_APPEND(c, &items, ei_expr_column(c, &rows->columns.items[i]));
-        if (command->by_name)
+        if (command->by_name || (i >= names->count && ei_is_open(o) &&
+                                 (command->evolves || ei_open_evolves(c, o, command->options))))
             EI_APPEND(c, names, rows->columns.items[i].name);
     }
+    while (ei_is_open(o) && command->other.count == 0 && items.count < names->count &&
+           ei_is_computed(
+               &o->columns.items[ei_column_place(c, o->columns, names->items[names->count - 1])]))
+        names->count--;
     if (items.count != names->count)
         return wrong_count(c, o, names->count, items.count);
     for (size_t i = 0; i < command->partition.count; i++) {
@@ -325,7 +371,7 @@ static int fix_directory(struct ei_compiler *c, const struct ei_object *o,
 
 static int insert_one(struct ei_compiler *c, const struct ei_spark_command *command,
                       struct ei_spark_deed *deed) {
-    struct ei_object *o = ei_need_stored_table(c, command->name, "INSERT");
+    struct ei_object *o = ei_need_written_table(c, command->name, "INSERT");
     struct ei_strings names = {0};
     struct ei_file_options now;
     struct ei_save save = {.mode = command->overwrite || command->value != NULL ? EI_SAVE_OVERWRITE
@@ -341,12 +387,18 @@ static int insert_one(struct ei_compiler *c, const struct ei_spark_command *comm
         fixed += static_key(c, command->partition, o->partition_by.items[i]) != NULL;
     if (command->overwrite && fixed > 0 &&
         (!(now.dynamic_overwrite || o->hive) || fixed == o->partition_by.count)) {
-        if (o->location != NULL && fix_directory(c, o, command->partition, &save) != 0)
+        if (o->kind == EI_OBJECT_EXTERNAL && o->location != NULL &&
+            fix_directory(c, o, command->partition, &save) != 0)
             return -1;
         if (save.fixed_keys < fixed)
             save.condition = ei_partition_condition(c, o, command->partition);
     }
-    return ei_insert_rows(c, o, &save, names, rows, deed);
+    if (command->evolves && !ei_is_open(o))
+        return EI_REFUSE(c, "INSERT WITH SCHEMA EVOLUTION is not supported for this table: create "
+                            "it USING delta or iceberg");
+    if (command->evolves)
+        ei_property_set(c->arena, &save.given, "mergeSchema", "true");
+    return (ei_is_open(o) ? ei_open_insert : ei_insert_rows)(c, o, &save, names, rows, deed);
 }
 
 static int insert_directory(struct ei_compiler *c, const struct ei_spark_command *command,

@@ -1,5 +1,5 @@
 /* The table of commands, and those that only concern the session. */
-#include "spark/commands/commands.h"
+#include "spark/commands/open.h"
 #include "spark/commands/remote.h"
 
 #include "foundation/base/map.h"
@@ -163,6 +163,8 @@ static const struct {
     [EI_COMMAND_DELETE] = {ei_delete},
     [EI_COMMAND_MERGE] = {ei_merge_into},
     [EI_COMMAND_TRUNCATE] = {ei_truncate},
+    [EI_COMMAND_CALL] = {ei_call_procedure},
+    [EI_COMMAND_CHANGE_TABLE] = {ei_change_table},
     [EI_COMMAND_ADD_COLUMNS] = {ei_alter_columns},
     [EI_COMMAND_DROP_COLUMNS] = {ei_alter_columns},
     [EI_COMMAND_RENAME_COLUMN] = {ei_alter_columns},
@@ -217,7 +219,8 @@ int ei_run_command(struct ei_compiler *c, const struct ei_spark_command *command
     if ((rc == 1 ? COMMANDS[command->kind].act(c, command, made) : rc) != 0)
         return -1;
     for (; command != NULL && changes_rows(command->kind); command = command->next)
-        if (command->name.count > 0 && ei_outdate_table(c, command->name, made) != 0)
+        if (command->name.count > 0 &&
+            ei_outdate_table(c, ei_without_branch(c, command->name), made) != 0)
             return -1;
     *deed = made;
     return 0;

@@ -2,6 +2,8 @@
 #include "spark/decode/decode.h"
 #include "spark/tree/command.h"
 
+enum { PB_MERGE_SCHEMA_EVOLUTION = 7 };
+
 static int add_assignment(struct ei_compiler *c, struct ei_pb m, struct ei_assignments *out) {
     const struct ei_expr *key = ei_decode_expression(c, ei_pb_message(m, PB_ENTRY_KEY));
     const struct ei_expr *value =
@@ -35,6 +37,7 @@ const struct ei_rel *ei_decode_merge(struct ei_compiler *c, struct ei_pb m,
     rel->command = command;
     command->kind = EI_COMMAND_MERGE;
     command->query = source;
+    command->evolves = ei_pb_number(m, PB_MERGE_SCHEMA_EVOLUTION, 0) != 0;
     if (ei_split_name(c, ei_decode_text(c, m, PB_MERGE_TARGET), &command->name) != 0 ||
         (command->value = ei_decode_expression(c, ei_pb_message(m, PB_MERGE_CONDITION))) == NULL)
         return NULL;

@@ -75,6 +75,10 @@ struct ei_save { /* how rows are written */
     size_t fixed_keys; /* so many partition columns have one value; `path` is their directory */
     const struct ei_expr
         *condition; /* writeTo().overwrite(): the rows that are replaced, or NULL */
+    struct ei_options given, properties; /* as the program set them */
+    const char *save_mode;               /* of df.write, as Spark spells it; else NULL */
+    struct ei_metadata_changes changes;  /* of a new table */
+    struct ei_strings cluster_by;
 };
 
 /* Appends a statement, for the caller to fill before it adds the next. */
@@ -92,6 +96,10 @@ int ei_io_run_write(struct ei_compiler *c, struct ei_pb write, bool second,
 /* The same into a table, which the catalog does. */
 int ei_save_table(struct ei_compiler *c, struct ei_strings name, const struct ei_save *save,
                   const struct ei_rel *rows, struct ei_spark_deed *out);
+
+/* The same into a Delta or Iceberg table, without a name by its path. Returns 1 if it is none. */
+int ei_save_open(struct ei_compiler *c, struct ei_strings name, struct ei_save save,
+                 const struct ei_rel *rows, struct ei_spark_deed *out);
 
 /* An external table is read by the call that it was created with. Fails if the session asks for the
  * Julian calendar, and that call names none. */

@@ -13,6 +13,8 @@
 
 #define MARKS_SUCCESS "mapreduce.fileoutputcommitter.marksuccessfuljobs"
 
+enum { PB_WRITE_TO_TABLE_PROPERTIES = 6, PB_WRITE_TO_CLUSTERING_COLUMNS = 9 };
+
 struct ei_statement *ei_deed_add(struct ei_compiler *c, struct ei_spark_deed *deed,
                                  enum ei_statement_kind kind) {
     deed->statements = ei_grow_array(c, deed->statements, deed->count, sizeof *deed->statements);
@@ -200,19 +202,30 @@ static int discard(struct ei_compiler *c, const struct ei_rel *rows, struct ei_s
     return sql != NULL ? 0 : -1;
 }
 
+/* 1: it is no Delta or Iceberg table, and `save` now has the options of files. */
+static int save_open(struct ei_compiler *c, struct ei_strings name, struct ei_save *save,
+                     const struct ei_rel *rows, struct ei_spark_deed *out) {
+    struct ei_save open = *save;
+    if (wants_one_file(rows))
+        ei_property_set(c->arena, &open.given, "oneTask", "true");
+    int rc = ei_save_open(c, name, open, rows, out);
+    return rc == 1 && read_options(c, save->given, name.count > 0, rows, save) != 0 ? -1 : rc;
+}
+
 /* save(), saveAsTable() and insertInto() */
 static int write_rows(struct ei_compiler *c, struct ei_pb m, const struct ei_rel *rows,
                       struct ei_spark_deed *out) {
     static const enum ei_save_mode MODES[] = {[PB_SAVE_MODE_APPEND] = EI_SAVE_ADD,
                                               [PB_SAVE_MODE_OVERWRITE] = EI_SAVE_RECREATE,
                                               [PB_SAVE_MODE_IGNORE] = EI_SAVE_IGNORE};
+    static const char *const MODE_NAMES[] = {"ErrorIfExists", "Ignore", "Overwrite", "Append"};
     uint64_t mode = ei_pb_number(m, PB_WRITE_MODE, 0);
     struct ei_save save = {.mode = mode < EI_ARRAY_LEN(MODES) ? MODES[mode] : EI_SAVE_CREATE,
                            .format = ei_decode_optional_text(c, m, PB_WRITE_SOURCE),
                            .keys = ei_decode_texts(c, m, PB_WRITE_PARTITIONING_COLUMNS),
                            .by_name = true};
     struct ei_pb_field table;
-    struct ei_strings name;
+    struct ei_strings name = {0};
     bool of_table = ei_pb_find(m, PB_WRITE_TABLE, &table);
     struct ei_options options = ei_decode_options(c, m, PB_WRITE_OPTIONS);
     if (!of_table && save.format != NULL && strcasecmp(save.format, "noop") == 0)
@@ -220,14 +233,15 @@ static int write_rows(struct ei_compiler *c, struct ei_pb m, const struct ei_rel
     if (!of_table && ei_io_is_connector(save.format))
         return ei_io_write_connector(c, save.format, options, ei_io_connector_mode(save.mode), rows,
                                      out);
-    if (read_options(c, options, of_table, rows, &save) != 0)
+    save.given = options;
+    save.save_mode = MODE_NAMES[save.mode];
+    save.path = ei_decode_optional_text(c, m, PB_WRITE_PATH);
+    save.cluster_by = ei_decode_texts(c, m, PB_WRITE_CLUSTERING_COLUMNS);
+    if (of_table &&
+        ei_split_name(c, ei_decode_text(c, table.body, PB_SAVE_TABLE_TABLE_NAME), &name) != 0)
         return -1;
-    if (!of_table)
-        return save_files(c, m, &save, rows, out);
-    if (ei_split_name(c, ei_decode_text(c, table.body, PB_SAVE_TABLE_TABLE_NAME), &name) != 0)
-        return -1;
-    if (ei_pb_number(table.body, PB_SAVE_TABLE_SAVE_METHOD, 0) ==
-        PB_TABLE_SAVE_METHOD_INSERT_INTO) {
+    if (of_table && ei_pb_number(table.body, PB_SAVE_TABLE_SAVE_METHOD, 0) ==
+                        PB_TABLE_SAVE_METHOD_INSERT_INTO) {
         if (save.keys.count > 0)
             return ei_spark_fail(c->fail, EI_SPARK_FAIL_UNSUPPORTED,
                                  "insertInto() cannot be used with partitionBy(): the table has "
@@ -235,8 +249,36 @@ static int write_rows(struct ei_compiler *c, struct ei_pb m, const struct ei_rel
         save.mode = save.mode == EI_SAVE_RECREATE ? EI_SAVE_OVERWRITE : EI_SAVE_ADD;
         save.by_name = false;
         save.must_exist = true;
+        save.save_mode = NULL;
     }
-    return ei_save_table(c, name, &save, rows, out);
+    int rc = save_open(c, name, &save, rows, out);
+    return rc != 1    ? rc
+           : of_table ? ei_save_table(c, name, &save, rows, out)
+                      : save_files(c, m, &save, rows, out);
+}
+
+/* From the first transform on they become changes, which keeps their order. */
+static int add_partitioning(struct ei_compiler *c, const struct ei_expr *key,
+                            struct ei_save *save) {
+    struct ei_metadata_change change = {EI_CHANGE_ADD_PARTITION};
+    struct ei_term term = {0};
+    if (key->kind == EI_EXPR_CALL && key->args.count > 0) {
+        const struct ei_expr *first = key->args.items[0];
+        term.transform = ei_transform_named(key->call.name);
+        term.parameter = first->kind == EI_EXPR_LITERAL ? (int32_t)first->literal.integer : 0;
+        key = key->args.items[key->args.count - 1];
+    }
+    if (key->kind != EI_EXPR_NAME || term.transform == EI_TRANSFORM_UNKNOWN)
+        return ei_spark_fail(c->fail, EI_SPARK_FAIL_UNSUPPORTED,
+                             "partitionedBy() takes columns, and years(), months(), days(), "
+                             "hours() or bucket() of one");
+    term.path = key->ref.parts;
+    EI_APPEND(c, &change.terms, term);
+    if (term.transform == EI_TRANSFORM_IDENTITY && term.path.count == 1 && save->changes.count == 0)
+        EI_APPEND(c, &save->keys, term.path.items[0]);
+    else
+        EI_APPEND(c, &save->changes, change);
+    return 0;
 }
 
 /* writeTo() */
@@ -254,22 +296,22 @@ static int write_to(struct ei_compiler *c, struct ei_pb m, const struct ei_rel *
                                mode != PB_MODE_CREATE && mode != PB_MODE_CREATE_OR_REPLACE};
     struct ei_exprs keys = {0};
     struct ei_strings name;
-    if (read_options(c, ei_decode_options(c, m, PB_WRITE_TO_OPTIONS), true, rows, &save) != 0 ||
-        ei_split_name(c, ei_decode_text(c, m, PB_WRITE_TO_TABLE_NAME), &name) != 0 ||
+    save.given = ei_decode_options(c, m, PB_WRITE_TO_OPTIONS);
+    save.properties = ei_decode_options(c, m, PB_WRITE_TO_TABLE_PROPERTIES);
+    save.cluster_by = ei_decode_texts(c, m, PB_WRITE_TO_CLUSTERING_COLUMNS);
+    if (ei_split_name(c, ei_decode_text(c, m, PB_WRITE_TO_TABLE_NAME), &name) != 0 ||
         ei_decode_expressions(c, m, PB_WRITE_TO_PARTITIONING_COLUMNS, &keys) != 0 ||
         (mode == PB_MODE_OVERWRITE &&
          (save.condition =
               ei_decode_expression(c, ei_pb_message(m, PB_WRITE_TO_OVERWRITE_CONDITION))) == NULL))
         return -1;
-    for (size_t i = 0; i < keys.count; i++) {
-        if (keys.items[i]->kind != EI_EXPR_NAME)
-            return ei_spark_fail(c->fail, EI_SPARK_FAIL_UNSUPPORTED,
-                                 "partitionedBy() is supported with columns, not with transforms");
-        EI_APPEND(c, &save.keys, ei_join_parts(c, keys.items[i]->ref.parts));
-    }
+    for (size_t i = 0; i < keys.count; i++)
+        if (add_partitioning(c, keys.items[i], &save) != 0)
+            return -1;
     if (mode == PB_MODE_OVERWRITE_PARTITIONS)
-        save.options = ei_io_with_option(c, save.options, "partitionOverwriteMode", "dynamic");
-    return ei_save_table(c, name, &save, rows, out);
+        ei_property_set(c->arena, &save.given, "partitionOverwriteMode", "dynamic");
+    int rc = save_open(c, name, &save, rows, out);
+    return rc == 1 ? ei_save_table(c, name, &save, rows, out) : rc;
 }
 
 int ei_io_run_write(struct ei_compiler *c, struct ei_pb write, bool second,

@@ -40,8 +40,7 @@ static void parse_directory(struct ei_parser *p, struct ei_spark_command *out) {
 
 static void parse_target(struct ei_parser *p, struct ei_spark_command *out) {
     out->kind = EI_COMMAND_INSERT;
-    if (ei_sees(p, "WITH SCHEMA EVOLUTION"))
-        ei_parser_refuse(p, "INSERT WITH SCHEMA EVOLUTION");
+    out->evolves = ei_accept(p, "WITH SCHEMA EVOLUTION");
     out->overwrite = ei_accept(p, "OVERWRITE");
     if (!out->overwrite)
         ei_expect(p, "INTO");
@@ -146,8 +145,7 @@ void ei_parse_merge(struct ei_parser *p, struct ei_spark_command *out) {
                                            "NON_LAST_NOT_MATCHED_BY_TARGET_CLAUSE_OMIT_CONDITION",
                                            "NON_LAST_NOT_MATCHED_BY_SOURCE_CLAUSE_OMIT_CONDITION"};
     out->kind = EI_COMMAND_MERGE;
-    if (ei_sees(p, "WITH SCHEMA EVOLUTION"))
-        ei_parser_refuse(p, "MERGE WITH SCHEMA EVOLUTION");
+    out->evolves = ei_accept(p, "WITH SCHEMA EVOLUTION");
     ei_expect(p, "INTO");
     parse_changed_table(p, out);
     ei_expect(p, "USING");

@@ -43,7 +43,7 @@ static const char *stored_text(struct ei_parser *p, const struct ei_token *first
     return ei_text_since(p, first);
 }
 
-static const char *parse_default(struct ei_parser *p) {
+const char *ei_parse_stored_expr(struct ei_parser *p) {
     const struct ei_token *first = p->at;
     size_t markers = p->positional_count + p->named_count;
     (void)ei_parse_expr(p);
@@ -67,19 +67,16 @@ static bool parse_position(struct ei_parser *p, struct ei_column_definition *d) 
     return true;
 }
 
-static const char *parse_column_name(struct ei_parser *p) {
-    const char *name = ei_parse_name(p);
-    if (ei_sees(p, "."))
-        ei_parser_refuse(p, "Changing a field of a struct with ALTER TABLE");
-    return name;
+static struct ei_column_definition parse_column_name(struct ei_parser *p) {
+    const struct ei_strings path = ei_parse_dotted_name(p);
+    return (struct ei_column_definition){.name = path.items[path.count - 1],
+                                         .parent = {path.items, path.count - 1}};
 }
 
 static struct ei_column_definition parse_column(struct ei_parser *p, bool needs_type) {
     if (ei_sees(p, "CONSTRAINT") || ei_sees(p, "PRIMARY KEY") || ei_sees(p, "FOREIGN KEY"))
         ei_parser_refuse(p, "A table constraint");
-    struct ei_column_definition d = {.name = parse_column_name(p)};
-    if (!needs_type && ei_sees(p, "("))
-        ei_parser_refuse(p, ei_format(p->c, "The partition transform %s()", d.name));
+    struct ei_column_definition d = parse_column_name(p);
     if (needs_type || !ei_token_in(p->at, ", ) COMMENT"))
         d.type = ei_parse_type(p);
     for (;;) {
@@ -88,8 +85,10 @@ static struct ei_column_definition parse_column(struct ei_parser *p, bool needs_
         else if (ei_accept(p, "COMMENT"))
             d.comment = ei_parse_string(p);
         else if (ei_accept(p, "DEFAULT"))
-            d.default_sql = parse_default(p);
-        else if (ei_token_in(p->at, "GENERATED PRIMARY UNIQUE CHECK REFERENCES CONSTRAINT"))
+            d.default_sql = ei_parse_stored_expr(p);
+        else if (ei_accept(p, "GENERATED"))
+            d.metadata = ei_parse_generated(p);
+        else if (ei_token_in(p->at, "PRIMARY UNIQUE CHECK REFERENCES CONSTRAINT"))
             ei_parser_refuse(p, ei_format(p->c, "%s on a column", p->at->key));
         else if (!parse_position(p, &d))
             return d;
@@ -117,22 +116,44 @@ static void skip_parentheses(struct ei_parser *p) {
 
 /* ---- CREATE ---- */
 
-/* (a, b) names columns of the table; (a INT, b STRING) adds them. */
-static void parse_partition_columns(struct ei_parser *p, struct ei_spark_command *out) {
-    struct ei_column_definitions keys = parse_columns(p, false);
-    for (size_t i = 0; i < keys.count; i++) {
-        EI_APPEND(p->c, &out->partition_by, keys.items[i].name);
-        if (keys.items[i].type != NULL)
-            EI_APPEND(p->c, &out->columns, keys.items[i]);
-    }
+static void parse_table_elements(struct ei_parser *p, struct ei_spark_command *out) {
+    ei_expect(p, "(");
+    if (ei_accept(p, ")"))
+        return;
+    do {
+        if (ei_sees(p, "CONSTRAINT") || ei_token_in(ei_peek(p), ".")) {
+            if (!ei_parse_constraint(p, out))
+                ei_parser_unexpected(p);
+        } else {
+            EI_APPEND(p->c, &out->columns, parse_column(p, true));
+        }
+    } while (ei_accept(p, ","));
+    ei_expect(p, ")");
 }
 
-/* Buckets and clustering only lay out files, so they are accepted and have no effect. */
+/* (a, b) names columns of the table; (a INT, b STRING) adds them. From the first transform on they
+ * become changes, which keeps their order. */
+static void parse_partition_columns(struct ei_parser *p, struct ei_spark_command *out) {
+    bool plain = true;
+    ei_expect(p, "(");
+    do {
+        struct ei_metadata_change change = {EI_CHANGE_ADD_PARTITION};
+        plain = plain && !ei_token_in(ei_peek(p), "( .");
+        if (!plain) {
+            EI_APPEND(p->c, &change.terms, ei_parse_term(p));
+            EI_APPEND(p->c, &out->changes, change);
+            continue;
+        }
+        const struct ei_column_definition key = parse_column(p, false);
+        EI_APPEND(p->c, &out->partition_by, key.name);
+        if (key.type != NULL)
+            EI_APPEND(p->c, &out->columns, key);
+    } while (ei_accept(p, ","));
+    ei_expect(p, ")");
+}
+
+/* Buckets only lay out files, so they are accepted and have no effect. */
 static bool parse_layout(struct ei_parser *p) {
-    if (ei_accept(p, "CLUSTER BY")) {
-        skip_parentheses(p);
-        return true;
-    }
     if (!ei_accept(p, "CLUSTERED BY"))
         return false;
     skip_parentheses(p);
@@ -167,7 +188,8 @@ static void parse_clauses(struct ei_parser *p, struct ei_spark_command *out) {
             ei_parser_refuse(p, "A collation other than UTF8_BINARY");
         else if (ei_accept(p, "WITH SCHEMA"))
             out->key = ei_accept(p, "TYPE EVOLUTION") ? "TYPE EVOLUTION" : ei_advance(p)->key;
-        else if (!ei_accept(p, "DEFAULT COLLATION UTF8_BINARY") && !parse_layout(p))
+        else if (!ei_accept(p, "DEFAULT COLLATION UTF8_BINARY") && !parse_layout(p) &&
+                 !ei_parse_clustering(p, out))
             return;
     }
 }
@@ -185,7 +207,7 @@ static void parse_table(struct ei_parser *p, struct ei_spark_command *out) {
     if (ei_accept(p, "LIKE"))
         out->other = ei_parse_dotted_name(p);
     else if (ei_sees(p, "(") && !ei_is_subquery(p->at))
-        out->columns = parse_columns(p, true);
+        parse_table_elements(p, out);
     parse_clauses(p, out);
     if (out->other.count == 0 && (ei_accept(p, "AS") || !ei_at_end(p)))
         out->query = ei_parse_query(p);
@@ -329,7 +351,7 @@ void ei_parse_drop(struct ei_parser *p, struct ei_spark_command *out) {
 /* ---- ALTER, COMMENT ---- */
 
 static struct ei_column_definition parse_column_change(struct ei_parser *p) {
-    struct ei_column_definition d = {.name = parse_column_name(p)};
+    struct ei_column_definition d = parse_column_name(p);
     bool repeated = ei_token_is_name(p->at) && ei_same_name(p->c, p->at->text, d.name) &&
                     !ei_token_in(p->at, "TYPE COMMENT SET DROP FIRST AFTER");
     if (repeated) /* Hive's CHANGE COLUMN a a INT COMMENT '...' */
@@ -343,7 +365,7 @@ static struct ei_column_definition parse_column_change(struct ei_parser *p) {
     else if (ei_accept(p, "DROP NOT NULL"))
         d.nullable = true;
     else if (ei_accept(p, "SET DEFAULT"))
-        d.default_sql = parse_default(p);
+        d.default_sql = ei_parse_stored_expr(p);
     else if (ei_accept(p, "DROP DEFAULT"))
         d.default_sql = "";
     else if (!parse_position(p, &d))
@@ -356,7 +378,7 @@ static struct ei_column_definition parse_added(struct ei_parser *p) {
 }
 
 static struct ei_column_definition parse_dropped(struct ei_parser *p) {
-    return (struct ei_column_definition){.name = parse_column_name(p)};
+    return parse_column_name(p);
 }
 
 /* The parentheses around the list may be left out. */
@@ -399,6 +421,8 @@ static void parse_dropped_partitions(struct ei_parser *p, struct ei_spark_comman
 }
 
 static void parse_table_change(struct ei_parser *p, struct ei_spark_command *out) {
+    if (ei_parse_metadata_change(p, out))
+        return;
     if (ei_accept(p, "ADD COLUMN") || ei_accept(p, "ADD COLUMNS")) {
         parse_changed_columns(p, out, EI_COMMAND_ADD_COLUMNS, parse_added);
     } else if (ei_accept(p, "DROP COLUMN") || ei_accept(p, "DROP COLUMNS")) {
@@ -420,8 +444,7 @@ static void parse_table_change(struct ei_parser *p, struct ei_spark_command *out
             out->partition = ei_parse_partition(p);
         if (!ei_at_end(p))
             ei_parser_refuse(p, ei_format(p->c, "ALTER TABLE ... ADD with %s", p->at->text));
-    } else if (ei_accept(p, "RECOVER PARTITIONS") || ei_accept(p, "CLUSTER BY NONE") ||
-               parse_layout(p)) {
+    } else if (ei_accept(p, "RECOVER PARTITIONS") || parse_layout(p)) {
         out->kind = EI_COMMAND_REFRESH;
     } else if (ei_sees(p, "PARTITION")) {
         ei_parser_refuse(p, "Renaming or moving a partition (use UPDATE on a managed table)");

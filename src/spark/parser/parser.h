@@ -138,12 +138,21 @@ const struct ei_rel *ei_parse_table_alias(struct ei_parser *p, const struct ei_r
 bool ei_sees_pipe(const struct ei_parser *p);
 const struct ei_rel *ei_parse_pipe(struct ei_parser *p, const struct ei_rel *input);
 
+/* ---- table_changes.c: each that returns a bool says whether its words came next ---- */
+
+struct ei_term ei_parse_term(struct ei_parser *p);
+const char *ei_parse_generated(struct ei_parser *p); /* after GENERATED; the column's metadata */
+bool ei_parse_clustering(struct ei_parser *p, struct ei_spark_command *out);
+bool ei_parse_constraint(struct ei_parser *p, struct ei_spark_command *out);
+bool ei_parse_metadata_change(struct ei_parser *p, struct ei_spark_command *out);
+
 /* ---- statements.c, definitions.c, changes.c: behind the statement's first word ---- */
 
 struct ei_options ei_parse_properties(struct ei_parser *p); /* (k = 'v', ...) */
 struct ei_options ei_parse_pairs(struct ei_parser *p);      /* the same, each with a value */
 struct ei_assignments ei_parse_partition(struct ei_parser *p);
 struct ei_assignments ei_parse_assignments(struct ei_parser *p);
+const char *ei_parse_stored_expr(struct ei_parser *p); /* its text */
 /* Sets `query` and `text`. */
 void ei_parse_stored_query(struct ei_parser *p, struct ei_spark_command *out);
 void ei_parse_create(struct ei_parser *p, struct ei_spark_command *out);

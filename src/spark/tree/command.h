@@ -67,6 +67,7 @@ struct ei_column_definition { /* also a function's parameter, and a variable */
     const char *comment;     /* or NULL */
     const char *default_sql; /* or NULL; in ALTER COLUMN, "" drops the default */
     bool nullable;           /* ALTER COLUMN ... DROP NOT NULL */
+    bool fills_fields;       /* a value by name may lack fields of its structs */
     bool first;
     const char *after;
     struct ei_strings parent; /* ALTER TABLE: the path of the struct that has this field */

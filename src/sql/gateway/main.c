@@ -2,6 +2,7 @@
 #include "sql/gateway/internal.h"
 #include "sql/gateway/spark/spark.h"
 #include "foundation/base/mem.h"
+#include "spark/stored.h"
 #include "foundation/http/metrics.h"
 #include "foundation/os/caller.h"
 #include "foundation/os/os.h"
@@ -131,7 +132,8 @@ static int open_queries(struct ei_gateway *g, struct ei_error *e) {
                                           g->tables_given || getenv("EIDER_STORE") != NULL,
                                       .pki_dir = g->pki_dir,
                                       .incarnation = g->incarnation,
-                                      .sequence = &g->sequence};
+                                      .sequence = &g->sequence,
+                                      .translate = ei_spark_translate};
     return ei_query_host_open(&g->queries, &o, e);
 }
 

@@ -55,6 +55,7 @@ int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_op
         .tables_shared = o->tables_shared,
         .incarnation = o->incarnation,
         .sequence = o->sequence,
+        .translate = o->translate,
         .test = {.broadcast_limit_bytes = ei_env_number("EIDER_TEST_BROADCAST_LIMIT_BYTES"),
                  .split_bytes = ei_env_number("EIDER_TEST_SPLIT_BYTES"),
                  .survey_bytes = ei_env_number("EIDER_TEST_SURVEY_BYTES"),

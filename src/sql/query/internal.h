@@ -107,6 +107,12 @@ struct ei_rewrite {
     bool keeps_files;         /* it only inserts */
     int64_t changed, deleted; /* rows; the first includes the second */
     bool ambiguous;           /* a row matches several of the source */
+    /* Every statement that commits to a Delta or Iceberg table sets `table`, and these: */
+    int64_t unmatched_changed, unmatched_deleted; /* of those rows */
+    struct ei_table_snapshot *base;               /* one of `snapshots`, or NULL */
+    const struct ei_predicate *filter;
+    bool exact;
+    struct ei_table_files planned; /* that match it; `files` has places among the scanned ones */
 };
 void ei_rewrite_release(struct ei_rewrite *r);
 /* From the first job's row. */
@@ -405,7 +411,7 @@ int ei_output_attach(struct ei_binder *b, Eider__V1__JobSpec *spec, struct ei_wr
                      struct ei_error *e);
 /* The files that the result lists. */
 int ei_output_list(struct ei_query_host *h, uint64_t job, const struct ei_rows_file *files,
-                   size_t count, struct ei_written_list *out, struct ei_error *e);
+                   size_t count, struct ei_write *w, struct ei_error *e);
 
 /* ---- figures.c ---- */
 struct ei_figures {

@@ -150,7 +150,8 @@ static int run_command(struct ei_spark_operation *op) {
     if (ei_spark_place_end(op->statements, op->ask.directory, d, true, &op->error) != 0)
         return -1;
     ei_spark_thread_call(op->thread, change_session, op);
-    op->ask.relation = ei_spark_relation_of(&op->arena, d->rows);
+    op->ask.relation =
+        ei_spark_relation_of(&op->arena, d->returns_result ? op->result_sql : d->rows);
     ei_map_release(&op->scans);
     return op->outcome.fail == NULL ? 0 : -1;
 }

@@ -56,12 +56,13 @@ struct ei_spark_operation {
     struct ei_spark_ask ask;
     struct ei_spark_answer plan;
     struct ei_spark_needs *needs;
-    struct ei_map scans;   /* kind and SQL -> struct ei_spark_scan */
-    struct ei_map results; /* of driver functions: id -> struct ei_pb */
-    size_t observed;       /* of plan.observations */
-    unsigned listings;     /* that missed a file */
-    bool outdated;         /* its command was built from a definition that has changed since */
-    unsigned conflicts;    /* times that it was */
+    struct ei_map scans;    /* kind and SQL -> struct ei_spark_scan */
+    struct ei_map results;  /* of driver functions: id -> struct ei_pb */
+    size_t observed;        /* of plan.observations */
+    unsigned listings;      /* that missed a file */
+    const char *result_sql; /* gives the rows that its command has answered with; or NULL */
+    bool outdated;          /* its command was built from a definition that has changed since */
+    unsigned conflicts;     /* times that it was */
     bool has_turn;
     bool irrevocable;      /* something was changed or delivered, so it cannot start over */
     struct ei_error error; /* of the statement that failed */

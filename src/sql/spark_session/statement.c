@@ -2,6 +2,7 @@
 #include "sql/spark_session/internal.h"
 
 #include "spark/settings/settings.h"
+#include "spark/stored.h"
 
 struct running {
     struct ei_spark_operation *op;
@@ -87,18 +88,36 @@ int ei_spark_statement_run(struct ei_spark_operation *op, const struct ei_spark_
     return -1;
 }
 
+static void keep_result(void *data, const struct ei_answer *a) {
+    struct ei_spark_operation *op = data;
+    op->result_sql = a->result != NULL ? ei_spark_rows_sql(&op->arena, a->result) : NULL;
+}
+
+/* Two appends have both found no table, and the other one has created it. */
+static bool lost_creation(const struct ei_statement *s, const struct ei_error *e) {
+    return s->commit.save_mode != NULL && strcmp(s->commit.save_mode, "Append") == 0 &&
+           e->condition == EI_CONDITION_THERE;
+}
+
 int ei_spark_statements_run(struct ei_spark_operation *op, const struct ei_spark_deed *deed,
                             size_t *done, struct ei_error *e) {
     for (*done = 0; *done < deed->count; ++*done) {
         struct ei_statement statement = deed->statements[*done];
         statement.if_unchanged = *done == 0 && statement.definition.fingerprint != 0;
         const struct ei_spark_statement s = {
-            .ask = {.statement = &statement, .writer.empty_streams = op->request.empty_streams}};
+            .ask = {.statement = &statement, .writer.empty_streams = op->request.empty_streams},
+            .succeeded = deed->returns_result ? keep_result : NULL,
+            .data = op};
         if (ei_spark_statement_run(op, &s, e) != 0) {
+            if (e->condition == EI_CONDITION_BATCH_REPEATED) {
+                *e = (struct ei_error){0};
+                continue;
+            }
             /* ANALYZE is stale after any write, and a commit conflict has had its retries. */
             op->outdated = statement.if_unchanged && e->code == EI_STALE &&
                            e->condition != EI_CONDITION_COMMIT_CONFLICT &&
                            statement.kind != EI_STATEMENT_ANALYZE;
+            op->outdated |= lost_creation(&statement, e);
             return -1;
         }
     }

@@ -1,6 +1,8 @@
 /* The grammar of commands that define tables and views. */
 #include "sql/statement/parser.h"
 
+#include <stdlib.h>
+
 #define CONSTRAINTS "PRIMARY KEY", "UNIQUE", "CHECK", "FOREIGN KEY", "REFERENCES", "CONSTRAINT"
 
 /* What may follow a column's type or its default. */
@@ -45,7 +47,68 @@ void ei_rule_comment_clause(struct ei_sql_parser *p, struct ei_statement *s) {
         s->definition.comment = ei_lex_string(p, "a text in quotes");
 }
 
-/* table (column, ...) [COMMENT 'text']  |  table [COMMENT 'text'] AS query */
+/* column | transform([number,] column) */
+static void partition_field(struct ei_sql_parser *p, enum ei_metadata_change_kind kind,
+                            struct ei_statement *s) {
+    struct ei_metadata_change change = {kind};
+    struct ei_term term = {0};
+    const char *name = ei_lex_name(p, "a column name");
+    if (ei_lex_takes(p, "(")) {
+        if ((term.transform = ei_transform_named(name)) == EI_TRANSFORM_UNKNOWN)
+            ei_lex_reject(p, EI_UNSUPPORTED,
+                          "there is no partition transform %s: use year, month, day, hour, bucket "
+                          "or truncate",
+                          name);
+        if (term.transform == EI_TRANSFORM_BUCKET || term.transform == EI_TRANSFORM_TRUNCATE) {
+            long long number = strtoll(ei_lex_value(p, "a number"), NULL, 10);
+            term.parameter = number > 0 && number <= INT32_MAX ? (int32_t)number : -1;
+            ei_lex_needs(p, ",");
+        }
+        name = ei_lex_name(p, "a column name");
+        ei_lex_needs(p, ")");
+    }
+    EI_LIST_ADD(p->arena, &term.path, name);
+    EI_LIST_ADD(p->arena, &change.terms, term);
+    EI_LIST_ADD(p->arena, &s->commit.changes, change);
+}
+
+/* ('key' [= 'value'], ...) */
+static struct ei_options properties(struct ei_sql_parser *p, bool has_values) {
+    struct ei_options list = {0};
+    ei_lex_needs(p, "(");
+    do {
+        struct ei_option property = {ei_lex_string(p, "a key in quotes")};
+        if (has_values) {
+            ei_lex_needs(p, "=");
+            property.value = ei_lex_value(p, "a value");
+        }
+        EI_LIST_ADD(p->arena, &list, property);
+    } while (ei_lex_takes(p, ","));
+    ei_lex_needs(p, ")");
+    return list;
+}
+
+/* USING format, PARTITIONED BY (field, ...), LOCATION 'path', TBLPROPERTIES (...), COMMENT 'text'
+ */
+static bool table_clause(struct ei_sql_parser *p, struct ei_statement *s) {
+    const char *before = p->at;
+    if (ei_lex_takes(p, "USING"))
+        s->definition.format = ei_lex_name(p, "a format");
+    if (ei_lex_takes(p, "LOCATION"))
+        s->definition.location = ei_lex_string(p, "a path in quotes");
+    if (ei_lex_takes(p, "TBLPROPERTIES"))
+        s->definition.properties = properties(p, true);
+    if (ei_lex_takes(p, "PARTITIONED BY (")) {
+        do
+            partition_field(p, EI_CHANGE_ADD_PARTITION, s);
+        while (ei_lex_takes(p, ","));
+        ei_lex_needs(p, ")");
+    }
+    ei_rule_comment_clause(p, s);
+    return p->at != before;
+}
+
+/* table (column, ...) [clause ...]  |  table [clause ...] AS query  |  table clause ... */
 void ei_rule_create_table(struct ei_sql_parser *p, struct ei_statement *s) {
     s->table = ei_lex_table(p);
     if (ei_lex_takes(p, "(")) {
@@ -54,8 +117,9 @@ void ei_rule_create_table(struct ei_sql_parser *p, struct ei_statement *s) {
         while (ei_lex_takes(p, ","));
         ei_lex_needs(p, ")");
     }
-    ei_rule_comment_clause(p, s);
-    if (s->definition.columns.count > 0)
+    while (table_clause(p, s))
+        continue;
+    if (s->definition.columns.count > 0 || (s->definition.location != NULL && *p->at == '\0'))
         return;
     if (!ei_lex_takes(p, "AS"))
         ei_lex_missing(p, "AS and a query, or a list of columns such as (id BIGINT),");
@@ -131,12 +195,40 @@ static bool takes_column_verb(struct ei_sql_parser *p, const char *verb) {
     return true;
 }
 
+/* (SET | UNSET) TBLPROPERTIES (...) | (ADD | DROP) PARTITION FIELD field |
+ * ADD CONSTRAINT name CHECK (condition) | DROP CONSTRAINT [IF EXISTS] name */
+static bool metadata_change(struct ei_sql_parser *p, struct ei_statement *s) {
+    bool adds = ei_lex_sees_any(p, EI_ANY_OF("ADD", "SET")) != NULL;
+    if (ei_lex_takes(p, "SET TBLPROPERTIES") || ei_lex_takes(p, "UNSET TBLPROPERTIES")) {
+        const struct ei_options list = properties(p, adds);
+        for (size_t i = 0; i < list.count; i++)
+            EI_LIST_ADD(p->arena, &s->commit.changes,
+                        ((struct ei_metadata_change){EI_CHANGE_PROPERTY, .name = list.items[i].key,
+                                                     .value = list.items[i].value}));
+    } else if (ei_lex_takes(p, "ADD PARTITION FIELD") || ei_lex_takes(p, "DROP PARTITION FIELD")) {
+        partition_field(p, adds ? EI_CHANGE_ADD_PARTITION : EI_CHANGE_DROP_PARTITION, s);
+    } else if (ei_lex_takes(p, "ADD CONSTRAINT") || ei_lex_takes(p, "DROP CONSTRAINT")) {
+        struct ei_metadata_change change = {adds ? EI_CHANGE_ADD_CONSTRAINT
+                                                 : EI_CHANGE_DROP_CONSTRAINT};
+        change.optional = !adds && ei_lex_takes(p, "IF EXISTS");
+        change.name = ei_lex_name(p, "a name");
+        if (adds && !ei_lex_takes(p, "CHECK"))
+            ei_lex_reject(p, EI_UNSUPPORTED, "%s: a CONSTRAINT other than CHECK is not supported",
+                          p->what);
+        change.value = adds ? ei_lex_inside(p) : NULL;
+        EI_LIST_ADD(p->arena, &s->commit.changes, change);
+    }
+    return s->commit.changes.count > 0;
+}
+
 void ei_rule_alter(struct ei_sql_parser *p, struct ei_statement *s) {
     struct ei_statement_alter *a = &s->alter;
     s->table = ei_lex_table(p);
     if (ei_lex_takes(p, "RENAME TO")) {
         a->action = EI_ALTER_RENAME;
         a->to = ei_lex_table(p);
+    } else if (metadata_change(p, s)) {
+        a->action = EI_ALTER_CHANGES;
     } else if (takes_column_verb(p, "ADD")) {
         a->action = EI_ALTER_ADD_COLUMN;
         a->optional = ei_lex_takes(p, "IF NOT EXISTS");

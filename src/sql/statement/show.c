@@ -88,6 +88,7 @@ static void put_command(struct ei_arena *a, struct ei_buf *b, const struct ei_st
                                                           : "INSERT OVERWRITE");
     else
         ei_buf_puts(b, words);
+    put(b, " ", s->call.procedure);
     ei_buf_puts(b, s->if_exists ? " IF EXISTS" : s->if_not_exists ? " IF NOT EXISTS" : "");
     put(b, " ", s->name != NULL ? s->name : ei_table_name_sql(a, s->table));
     ei_buf_puts(b, s->insert.by_name ? " BY NAME" : s->cascade ? " CASCADE" : "");

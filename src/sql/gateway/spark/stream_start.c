@@ -227,7 +227,7 @@ static int to_memory(struct ei_spark_query *q, struct ei_spark_fail *f) {
 }
 
 static int to_storage(struct ei_spark_query *q, const char *format, struct ei_spark_fail *f) {
-    bool table = text_of(q, q->start, PB_START_TABLE) != NULL,
+    bool table = text_of(q, q->start, PB_START_TABLE) != NULL || ei_format_is_open(format),
          kafka = strcasecmp(format, "kafka") == 0;
     if (!table && !kafka && format[0] != '\0' && ei_file_format_find(format) == EI_FILE_FORMATS)
         return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,

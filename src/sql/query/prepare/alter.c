@@ -4,6 +4,7 @@
 
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
+#include "sql/query/prepare/transaction.h"
 
 #include <string.h>
 
@@ -157,6 +158,11 @@ int ei_alter(const struct ei_prepare_input *in, struct ei_binder *b, const struc
         return out->has_rows ? 0 : -1;
     if (!truncates && s->alter.action == EI_ALTER_RENAME)
         return ei_table_rename(in, c.table, s->alter.to, out, e);
+    if (ei_format_is_open(c.table->format))
+        return ei_table_write_alter(&(struct ei_table_write){in, b, s, out, e}, c.table);
+    if (s->alter.action == EI_ALTER_CHANGES)
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "this change needs a Delta or Iceberg table, and %s is none", c.table->key);
     if (s->alter.action == EI_ALTER_COMMENT)
         return set_comment(&c);
     if ((c.definition = ei_definition_load(in, c.table, e)) == NULL)

@@ -15,8 +15,8 @@ static const char *operand(struct ei_arena *a, const char *expression) {
     return expression != NULL ? ei_arena_printf(a, "(%s)", expression) : NULL;
 }
 
-static int bind_values(const struct binding *x, const struct ei_when_clause *w,
-                       const char **values) {
+static int bind_values(const struct binding *x, const struct ei_when_clause *w, const char **values,
+                       bool *given) {
     const struct ei_table_columns columns = x->table->columns;
     size_t wanted = w->columns.count > 0 ? w->columns.count : columns.count;
     if (w->values.count != wanted)
@@ -30,6 +30,7 @@ static int bind_values(const struct binding *x, const struct ei_when_clause *w,
         size_t at = (size_t)(column - columns.items);
         if (values[at] != NULL)
             return ei_fail(x->e, EI_INVALID, "%s: column %s is named twice", x->m->statement, name);
+        given[at] = w->values.items[i] != NULL;
         values[at] = w->values.items[i] != NULL ? operand(x->arena, w->values.items[i])
                                                 : x->defaults.items[at];
     }
@@ -39,13 +40,15 @@ static int bind_values(const struct binding *x, const struct ei_when_clause *w,
 static int bind_clause(const struct binding *x, const struct ei_when_clause *w) {
     const struct ei_table_columns columns = x->table->columns;
     const char **values = ei_arena_calloc(x->arena, columns.count, sizeof *values);
+    bool *given = ei_arena_calloc(x->arena, columns.count, sizeof *given);
     x->m->actions[x->m->count++] =
-        (struct ei_dml_action){w->side, operand(x->arena, w->condition), w->effect, values};
+        (struct ei_dml_action){w->side, operand(x->arena, w->condition), w->effect, values, given};
     if (w->effect != EI_DML_WRITE)
         return 0;
-    if (!w->by_name && bind_values(x, w, values) != 0)
+    if (!w->by_name && bind_values(x, w, values, given) != 0)
         return -1;
     for (size_t i = 0; i < columns.count; i++) {
+        given[i] |= w->by_name;
         if (w->by_name)
             values[i] = ei_arena_printf(x->arena, "%s.%s", x->m->source_alias,
                                         ei_quoted_name(x->arena, columns.items[i].name));
@@ -57,22 +60,28 @@ static int bind_clause(const struct binding *x, const struct ei_when_clause *w) 
     return 0;
 }
 
-int ei_dml_bind(const struct ei_prepare_input *in, struct ei_binder *b,
-                const struct ei_statement *s, struct ei_dml *out, struct ei_error *e) {
+const char *ei_dml_words(const struct ei_statement *s) {
+    return s->kind == EI_STATEMENT_UPDATE   ? "UPDATE"
+           : s->kind == EI_STATEMENT_DELETE ? "DELETE"
+                                            : "MERGE";
+}
+
+int ei_dml_bind(const struct ei_table_write *w, const struct ei_statement *s, struct ei_dml *out) {
     const struct ei_statement_merge *merge = &s->merge;
-    struct binding x = {.arena = in->arena, .m = out, .e = e};
-    *out = (struct ei_dml){.statement = s->kind == EI_STATEMENT_UPDATE   ? "UPDATE"
-                                        : s->kind == EI_STATEMENT_DELETE ? "DELETE"
-                                                                         : "MERGE",
+    struct ei_error *e = w->e;
+    struct binding x = {.arena = w->in->arena, .m = out, .table = w->table, .e = e};
+    *out = (struct ei_dml){.statement = ei_dml_words(s),
+                           .table = w->table,
+                           .t = w->t,
+                           .old_columns = w->t != NULL ? w->t->base->schema.children.count
+                                                       : w->table->columns.count,
+                           .has_files = true,
                            .source = merge->source,
                            .source_alias = ei_quoted_name(x.arena, merge->source_alias),
                            .on = operand(x.arena, merge->on)};
     if (merge->clauses.count > EI_WHEN_CLAUSES_MAX)
         return ei_fail(e, EI_LIMIT, "MERGE takes at most %d WHEN clauses", EI_WHEN_CLAUSES_MAX);
-    if ((out->table = ei_table_to_change(in, s->name, out->statement, true, e)) == NULL ||
-        (out->definition = x.table = ei_definition_load(in, out->table, e)) == NULL ||
-        ei_managed_open(in, x.table, &out->manifest, e) != 0 ||
-        ei_column_defaults(b, x.table->columns, &x.defaults, e) != 0)
+    if (ei_column_defaults(w->b, x.table->columns, &x.defaults, e) != 0)
         return -1;
     const struct ei_strings aliases = merge->column_aliases;
     if (aliases.count > x.table->columns.count)
@@ -87,8 +96,4 @@ int ei_dml_bind(const struct ei_prepare_input *in, struct ei_binder *b,
         if (bind_clause(&x, &merge->clauses.items[i]) != 0)
             return -1;
     return 0;
-}
-
-void ei_dml_release(struct ei_dml *m) {
-    ei_table_snapshot_release(&m->manifest);
 }

@@ -1,6 +1,7 @@
 /* CREATE TABLE and INSERT, for the tables with snapshots. */
 #include "sql/query/prepare/columns.h"
 
+#include "sql/query/prepare/transaction.h"
 #include "storage/text/sql.h"
 
 #include <stdlib.h>
@@ -42,6 +43,11 @@ static void take_columns(const struct ei_table_definition *d, const struct ei_pl
 
 static int check_definition(const struct ei_statement *s, struct ei_error *e) {
     const struct ei_table_definition *d = &s->definition;
+    if (s->query == NULL && d->columns.count == 0)
+        return ei_fail_as(
+            e, EI_INVALID, EI_CONDITION_NO_SCHEMA,
+            "CREATE TABLE %s needs columns, a query, or the LOCATION of a table that exists",
+            s->name);
     for (size_t i = 0; s->query == NULL && i < d->columns.count; i++)
         if (ei_definition_column(d, d->columns.items[i].name) != &d->columns.items[i])
             return ei_fail(e, EI_INVALID, "CREATE TABLE %s: column %s is named twice", s->name,
@@ -49,32 +55,59 @@ static int check_definition(const struct ei_statement *s, struct ei_error *e) {
     return 0;
 }
 
+static int create_own(const struct ei_table_write *x, const char *directory,
+                      const struct ei_plan_schema *query) {
+    struct ei_arena *a = x->in->arena;
+    const struct ei_table_definition *d = x->table;
+    const struct ei_table_format *format = ei_managed_format(d->format, x->e);
+    const char **values = ei_arena_calloc(a, query->count, sizeof *values);
+    if (format == NULL)
+        return -1;
+    if (x->s->commit.changes.count > 0 || x->s->definition.location != NULL)
+        return ei_fail(
+            x->e, EI_UNSUPPORTED,
+            "CREATE TABLE %s: PARTITIONED BY and LOCATION need USING delta or USING iceberg",
+            x->s->name);
+    x->out->write = ei_managed_create(d, directory, format);
+    for (size_t i = 0; i < query->count; i++) {
+        const struct ei_table_column *column = &d->columns.items[i];
+        ei_plan_schema_add(&x->out->write->columns, column->name, column->type);
+        values[i] = ei_column_checked(a, x->s->name, column, ei_arena_printf(a, "c%zu", i));
+    }
+    return write_table(x->in, x->b, query, values, x->out, x->e);
+}
+
+static int create_open(struct ei_table_write *x, const struct ei_plan_schema *query) {
+    if (ei_table_write_open(x, NULL, EI_OPERATION_CREATE) != 0 || ei_table_write_begin(x) != 0 ||
+        (x->t->base != NULL &&
+         (ei_table_write_filter(x, NULL) != 0 || ei_table_write_read(x, true) != 0)))
+        return -1;
+    const struct ei_row_source rows = ei_row_source_of(x, query, EI_ROW_INSERTED);
+    if (x->s->query != NULL)
+        return ei_table_write_rows(x, &rows);
+    eider__v1__job_spec__free_unpacked(x->out->spec, NULL);
+    x->out->spec = NULL;
+    return ei_table_write_stage(x);
+}
+
 int ei_create_statement(const struct ei_prepare_input *in, struct ei_binder *b,
                         const struct ei_statement *s, const struct ei_table_definition *there,
                         struct ei_prepared *out, struct ei_error *e) {
+    struct ei_table_write x = {in,  b, s,
+                               out, e, .table = ei_definition_copy(in->arena, &s->definition)};
     struct ei_plan_schema schema = {0}, columns = {0};
-    if (check_definition(s, e) != 0)
+    if (check_definition(s, e) != 0 || ei_table_write_pin(&x, there) != 0)
         return -1;
     int rc = ei_prepare_query(in, b, ei_statement_rows(in->arena, s), &schema, &out->spec, e);
     if (rc == 0 && !s->explain) {
-        struct ei_table_definition *d = ei_definition_copy(in->arena, &s->definition);
-        const char **values = ei_arena_calloc(in->arena, schema.count, sizeof *values);
-        take_columns(d, &schema, &columns);
-        ei_definition_fit_schema(in->arena, d, &columns);
-        for (size_t i = 0; i < schema.count; i++)
-            values[i] = ei_column_checked(in->arena, s->name, &d->columns.items[i],
-                                          ei_arena_printf(in->arena, "c%zu", i));
-        const char *directory = ei_definition_check(b, s->name, d, e) == 0
-                                    ? ei_change_create(in, s->name, d, there, out, e)
+        take_columns(x.table, &schema, &columns);
+        ei_definition_fit_schema(in->arena, x.table, &columns);
+        const char *directory = ei_definition_check(b, s->name, x.table, e) == 0
+                                    ? ei_change_create(in, s->name, x.table, there, out, e)
                                     : NULL;
-        const struct ei_table_format *format =
-            directory != NULL ? ei_managed_format(d->format, e) : NULL;
-        if (format != NULL) {
-            out->write = ei_managed_create(d, directory, format);
-            out->write->columns = columns;
-            columns = (struct ei_plan_schema){0};
-        }
-        rc = format != NULL ? write_table(in, b, &schema, values, out, e) : -1;
+        rc = directory == NULL                    ? -1
+             : ei_format_is_open(x.table->format) ? create_open(&x, &schema)
+                                                  : create_own(&x, directory, &schema);
     }
     ei_plan_schema_release(&columns);
     ei_plan_schema_release(&schema);
@@ -107,7 +140,7 @@ static int map_columns(struct ei_arena *a, const struct ei_statement *s,
 /* Plans the query of an INSERT, and returns a value for each column of the table; or NULL. */
 static const char **plan_rows(struct ei_binder *b, const struct ei_statement *s,
                               const struct ei_table_definition *d, struct ei_plan_schema *schema,
-                              struct ei_prepared *out, struct ei_error *e) {
+                              const char **given, struct ei_prepared *out, struct ei_error *e) {
     const struct ei_prepare_input *in = ei_binder_input(b);
     struct ei_strings defaults, listed = {0};
     if (ei_column_defaults(b, d->columns, &defaults, e) != 0)
@@ -127,6 +160,8 @@ static const char **plan_rows(struct ei_binder *b, const struct ei_statement *s,
     /* Rows that only move to another file are not checked: earlier releases let NULLs in. */
     bool moves = in->writer.merges != NULL || (in->rewrite != NULL && in->rewrite->found);
     for (size_t i = 0; i < d->columns.count; i++) {
+        if (given != NULL && values[i] == NULL)
+            given[i] = "false";
         values[i] = values[i] != NULL ? values[i] : defaults.items[i];
         if (!moves)
             values[i] = ei_column_checked(in->arena, d->key, &d->columns.items[i], values[i]);
@@ -142,7 +177,7 @@ int ei_define_insert(const struct ei_prepare_input *in, struct ei_binder *b,
     const struct ei_table_definition *d = ei_definition_load(in, there, e);
     if (d == NULL || ei_managed_open(in, d, &m, e) != 0)
         return -1;
-    const char **values = plan_rows(b, s, d, &schema, out, e);
+    const char **values = plan_rows(b, s, d, &schema, NULL, out, e);
     int rc = values != NULL ? 0 : -1;
     if (rc == 0 && !s->explain && (rc = ei_change_rows(in, d, out, e)) == 0) {
         out->write = ei_managed_append(in, &m);
@@ -150,6 +185,56 @@ int ei_define_insert(const struct ei_prepare_input *in, struct ei_binder *b,
         rc = write_table(in, b, &schema, values, out, e);
     }
     ei_table_snapshot_release(&m);
+    ei_plan_schema_release(&schema);
+    return rc;
+}
+
+/* The condition holds for only some rows of a file: a MERGE that matches nothing deletes them. */
+static int overwrite_rows(struct ei_table_write *x, const struct ei_row_source *rows) {
+    struct ei_arena *a = x->in->arena;
+    struct ei_when_clause clauses[] = {{EI_DML_ONLY_TARGET, x->s->commit.where, EI_DML_DELETE},
+                                       {EI_DML_ONLY_SOURCE, NULL, EI_DML_WRITE}};
+    struct ei_statement merge = {
+        .kind = EI_STATEMENT_MERGE,
+        .merge = {
+            .alias = "target", .source_alias = "source", .on = "false", .clauses = {clauses, 2}}};
+    struct ei_buf source = {0};
+    ei_buf_printf(&source, "(%s\n) AS source", x->s->query);
+    for (size_t i = 0; i < rows->query->count; i++)
+        ei_buf_printf(&source, "%sc%zu%s", i == 0 ? "(" : ", ", i,
+                      i + 1 == rows->query->count ? ")" : "");
+    merge.merge.source = ei_arena_adopt(a, source.data);
+    for (size_t i = 0; i < x->table->columns.count; i++)
+        if (strcmp(rows->given[i], "true") == 0) {
+            EI_LIST_ADD(a, &clauses[1].columns, x->table->columns.items[i].name);
+            EI_LIST_ADD(a, &clauses[1].values, rows->values[i]);
+        }
+    eider__v1__job_spec__free_unpacked(x->out->spec, NULL);
+    x->out->spec = NULL;
+    return ei_rewrite_overwrite(x, &merge);
+}
+
+static int insert_open(struct ei_table_write *x, const struct ei_table_definition *there) {
+    const struct ei_statement *s = x->s;
+    struct ei_plan_schema schema = {0};
+    enum ei_operation operation = s->insert.mode == EI_INSERT_APPEND ? EI_OPERATION_APPEND
+                                  : s->insert.mode == EI_INSERT_OVERWRITE
+                                      ? EI_OPERATION_OVERWRITE
+                                      : EI_OPERATION_OVERWRITE_PARTITIONS;
+    bool deletes = x->out->change.alters = operation != EI_OPERATION_APPEND;
+    if (ei_may_use(x->in, there, EI_MAY_INSERT, x->e) != 0 ||
+        (deletes && ei_may_use(x->in, there, EI_MAY_CHANGE, x->e) != 0) ||
+        ei_table_write_open(x, there, operation) != 0 || ei_table_write_begin(x) != 0 ||
+        (deletes && (ei_table_write_filter(x, NULL) != 0 ||
+                     ei_table_write_read(x, operation == EI_OPERATION_OVERWRITE) != 0)))
+        return -1;
+    struct ei_row_source rows = ei_row_source_of(x, &schema, EI_ROW_INSERTED);
+    rows.values = plan_rows(x->b, s, x->table, &schema, rows.given, x->out, x->e);
+    int rc = rows.values == NULL ? -1
+             : s->explain        ? 0
+             : operation == EI_OPERATION_OVERWRITE && x->t->scanned.count > 0
+                 ? overwrite_rows(x, &rows)
+                 : ei_table_write_rows(x, &rows);
     ei_plan_schema_release(&schema);
     return rc;
 }
@@ -165,6 +250,8 @@ int ei_insert_statement(const struct ei_prepare_input *in, struct ei_binder *b,
         return ei_fail(e, EI_UNSUPPORTED,
                        "%s is %s: INSERT works only on managed tables, created with CREATE TABLE",
                        s->name, there->kind == EI_DEFINITION_VIEW ? "a view" : "an external table");
+    if (ei_format_is_open(there->format) && s->insert.mode != EI_INSERT_UPSERT)
+        return insert_open(&(struct ei_table_write){in, b, s, out, e}, there);
     if (s->insert.mode != EI_INSERT_APPEND)
         return ei_fail(e, EI_UNSUPPORTED,
                        "INSERT OVERWRITE and INSERT OR REPLACE work only on the tables of a "

@@ -7,6 +7,7 @@
 #include "sql/query/prepare/columns.h"
 #include "sql/query/prepare/scans.h"
 #include "sql/query/prepare/size.h"
+#include "sql/query/prepare/transaction.h"
 #include "sql/query/remote/remote.h"
 #include "storage/text/sql.h"
 #include "sql/query/catalog/plain/plain.h"
@@ -373,6 +374,8 @@ static int by_kind(const struct ei_prepare_input *in, struct ei_binder *b,
     case EI_STATEMENT_DELETE:
     case EI_STATEMENT_MERGE:
         return ei_rewrite_statement(in, b, s, out, e);
+    case EI_STATEMENT_CALL:
+        return ei_table_write_call(&(struct ei_table_write){in, b, s, out, e});
     case EI_STATEMENT_ALTER:
     case EI_STATEMENT_TRUNCATE:
         return ei_alter(in, b, s, out, e);
@@ -499,7 +502,7 @@ static int prepare(const struct ei_prepare_input *in, struct ei_prepared *out, s
         ei_binder_doubts(b, in->sql, out);
         finish_job(&s, out);
         if (rc == 0 && in->submitted && out->after == EI_AFTER_WRITE && out->spec != NULL &&
-            s.merge.clauses.count == 0)
+            s.merge.clauses.count == 0 && out->write->transaction == NULL)
             rc = ei_commit_attach(in, out, e);
         if (rc == 0 && out->spec != NULL)
             rc = ei_size_fit_job(out->spec, e);

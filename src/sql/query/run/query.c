@@ -457,6 +457,9 @@ static void take_result_schema(struct ei_query *q) {
 static const char *why_not_submitted(const struct ei_prepared *p) {
     if (p->after == EI_AFTER_PIVOT)
         return "a PIVOT that is submitted must name its values: ON x IN ('a', 'b')";
+    if (p->write != NULL && p->write->transaction != NULL)
+        return "a write to a Delta or Iceberg table cannot be submitted as a job: run it with "
+               "`eider sql`";
     if (p->spec != NULL && (p->after == EI_AFTER_STREAM || p->after == EI_AFTER_WRITE))
         return NULL;
     return p->change.if_not_exists && p->has_rows
@@ -508,12 +511,15 @@ static void on_prepared(struct ei_query *q) {
         ei_change_stream(q);
     } else if (q->prepared.has_rows) {
         ei_answer_local_rows(q);
-    } else if ((q->prepared.spec == NULL || p->after == EI_AFTER_MATCH) && q->again) {
+    } else if ((q->prepared.spec == NULL || q->rewrite.table != NULL) && q->again) {
         (void)ei_fail_as(
             &q->error, EI_UNREACHABLE, EI_CONDITION_IN_DOUBT,
             "the outcome of the statement is unknown: the gateway that was asked first "
             "is gone");
         ei_query_fail(q, &q->error);
+    } else if (p->spec == NULL && p->write != NULL && !q->only_plan) {
+        q->list_read = true; /* a commit without new files */
+        ei_commit_write(q);
     } else if (q->prepared.spec == NULL) {
         ei_change_catalog(q);
     } else if (q->only_plan) {

@@ -4,6 +4,7 @@
 #include "sql/query/run/query.h"
 
 #include "foundation/base/mem.h"
+#include "storage/table/transaction.h"
 
 #include <stdlib.h>
 
@@ -17,8 +18,10 @@ static const char *table_of(const struct ei_query *q) {
                                                                        : NULL;
 }
 
+/* Does even an append conflict with it? */
 static bool replaces_table(const struct ei_query *q) {
-    return q->prepared.write != NULL && q->prepared.write->base == NULL;
+    const struct ei_write *w = q->prepared.write;
+    return w != NULL && (w->transaction != NULL ? w->transaction->reads : w->base == NULL);
 }
 
 static Eider__V1__TableTurn turn_message(const struct ei_query *q, Eider__V1__TurnKind kind) {
@@ -76,7 +79,11 @@ void ei_retry_find_turn(struct ei_query *q) {
 }
 
 bool ei_retry_wait_for_turn(struct ei_query *q) {
-    bool appends = q->rewrite.table == NULL && q->writer.merges == NULL && !replaces_table(q);
+    const struct ei_transaction *t =
+        q->prepared.write != NULL ? q->prepared.write->transaction : NULL;
+    bool appends = t != NULL
+                       ? t->operation == EI_OPERATION_APPEND
+                       : q->rewrite.table == NULL && q->writer.merges == NULL && !replaces_table(q);
     if (q->contended != NULL || q->detach || q->turn == EIDER__V1__TURN_KIND__TURN_NONE ||
         (appends && q->turn == EIDER__V1__TURN_KIND__TURN_ROWS))
         return false;

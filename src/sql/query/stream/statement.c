@@ -31,7 +31,8 @@ int ei_sink_choose(struct ei_arena *a, const struct ei_streaming_spec *spec, str
                    struct ei_error *e) {
     const struct ei_statement *s = spec->statement;
     bool complete = spec->mode == EI_STREAM_COMPLETE, copies = s->kind == EI_STATEMENT_COPY;
-    bool replaces = s->kind == EI_STATEMENT_CREATE_TABLE && s->or_replace;
+    bool replaces = (s->kind == EI_STATEMENT_CREATE_TABLE && s->or_replace) ||
+                    (complete && s->insert.mode == EI_INSERT_OVERWRITE);
     if (s->explain || s->analyze || s->query == NULL ||
         !(copies || replaces || s->kind == EI_STATEMENT_INSERT || s->kind == EI_STATEMENT_SELECT))
         return ei_fail(e, EI_INVALID, "a stream is an INSERT, a COPY or a CREATE OR REPLACE TABLE");

@@ -6,6 +6,7 @@
 #include "sql/query/run/query.h"
 
 #include "foundation/base/mem.h"
+#include "storage/table/transaction.h"
 
 #include <stdlib.h>
 
@@ -37,6 +38,65 @@ static bool may_abort(const struct ei_query *q) {
 
 /* ---- commit ---- */
 
+static void put_value(const struct ei_field *f, struct ei_value v, struct ei_buf *out) {
+    if (v.kind != EI_VALUE_ITEMS) {
+        ei_buf_puts(out, v.kind == EI_VALUE_NULL ? "NULL" : "");
+        ei_value_print(f, v, out);
+        return;
+    }
+    ei_buf_putc(out, f->type == EI_FIELD_LIST ? '[' : '{');
+    for (size_t i = 0; i < v.count; i++) {
+        const struct ei_field *child = &f->children.items[i % f->children.count];
+        ei_buf_puts(out, i == 0 ? "" : f->type == EI_FIELD_MAP && i % 2 == 1 ? "=" : ", ");
+        if (f->type == EI_FIELD_STRUCT)
+            ei_buf_printf(out, "'%s': ", child->name);
+        put_value(child, v.items[i], out);
+    }
+    ei_buf_putc(out, f->type == EI_FIELD_LIST ? ']' : '}');
+}
+
+static void answer_result(struct ei_query *q, const struct ei_table_rows *result) {
+    struct ei_local_rows *out = &q->prepared.rows;
+    const struct ei_field_list fields = result->schema.children;
+    for (size_t i = 0; i < fields.count; i++) {
+        bool integer =
+            fields.items[i].type == EI_FIELD_INT || fields.items[i].type == EI_FIELD_LONG;
+        ei_plan_schema_add(&out->schema, fields.items[i].name, integer ? "BIGINT" : "VARCHAR");
+    }
+    for (size_t row = 0; row < result->count; row++)
+        for (size_t i = 0; i < fields.count; i++) {
+            struct ei_buf text = {0};
+            if (result->items[row].items[i].kind != EI_VALUE_NULL)
+                put_value(&fields.items[i], result->items[row].items[i], &text);
+            ei_local_cell(out, text.data);
+            ei_buf_release(&text);
+        }
+    ei_plan_schema_release(&q->schema);
+    ei_answer_local_rows(q);
+}
+
+static void answer_transaction(struct ei_query *q, struct ei_transaction *t) {
+    const struct ei_write_metrics *m = &t->metrics;
+    bool changes = t->operation >= EI_OPERATION_DELETE && t->operation <= EI_OPERATION_MERGE;
+    int64_t affected = m->inserted + (changes ? m->updated + m->deleted : 0);
+    const struct ei_value counts[] = {ei_value_integer(affected), ei_value_integer(m->updated),
+                                      ei_value_integer(m->deleted), ei_value_integer(m->inserted)};
+    if (changes) {
+        ei_table_rows_release(&t->result);
+        t->result.schema = ei_schema_of_ddl(&t->result.memory,
+                                            "num_affected_rows BIGINT, num_updated_rows BIGINT, "
+                                            "num_deleted_rows BIGINT, num_inserted_rows BIGINT");
+        t->result.schema.children.count =
+            t->operation == EI_OPERATION_MERGE ? EI_ARRAY_LEN(counts) : 1;
+        ei_table_rows_add(&t->result, counts);
+    }
+    q->answer.result = &t->result;
+    if (t->operation >= EI_OPERATION_ALTER)
+        answer_result(q, &t->result);
+    else
+        ei_answer_count(q, (uint64_t)affected);
+}
+
 static void answer(struct ei_query *q) {
     struct ei_write *w = q->prepared.write;
     /* The client of a job that commits by itself usually waits at this gateway, too. */
@@ -46,6 +106,10 @@ static void answer(struct ei_query *q) {
     if (q->commits) {
         ei_query_answer_run(q, &(struct ei_error){.code = EI_OK});
         ei_query_finish(q);
+        return;
+    }
+    if (w->transaction != NULL) {
+        answer_transaction(q, w->transaction);
         return;
     }
     /* What a rewrite has written beyond the rows that it kept or updated, it has inserted. */
@@ -60,8 +124,7 @@ static void commit_work(struct ei_query *q) {
     const struct ei_prepare_input in = ei_change_input(q, &arena);
     if (!q->list_read) {
         ei_written_release(&w->files);
-        q->list_read =
-            ei_output_list(q->host, q->job, q->files, q->file_count, &w->files, &q->error) == 0;
+        q->list_read = ei_output_list(q->host, q->job, q->files, q->file_count, w, &q->error) == 0;
     }
     q->work_rc = q->list_read ? ei_change_commit(&in, p, &q->unanswered, &q->error) : -1;
     ei_arena_release(&arena);

@@ -4,6 +4,7 @@
 #include "foundation/wire/sink.h"
 #include "sql/duck/errors.h"
 #include "sql/duck/types.h"
+#include "sql/query/prepare/transaction.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,8 +12,14 @@
 #include <strings.h>
 #include <unistd.h>
 
+#define WRITERS_MAX 256U /* tasks among which a table's partitions are divided */
+
 static const char *const LIST_COLUMNS[][2] = {
-    {"path", "VARCHAR"}, {"bytes", "UBIGINT"}, {"rows", "UBIGINT"}};
+    {"path", "VARCHAR"}, {"bytes", "UBIGINT"}, {"rows", "UBIGINT"}, {"details", "BLOB"}};
+
+static size_t list_width(const struct ei_write *w) {
+    return EI_ARRAY_LEN(LIST_COLUMNS) - (w->transaction == NULL);
+}
 
 void ei_projection_release(struct ei_projection *p) {
     for (size_t i = 0; i < p->count; i++)
@@ -128,11 +135,11 @@ static void gather(Eider__V1__JobSpec *spec, const struct ei_plan_schema *query)
     spec->stages[spec->n_stages++] = s;
 }
 
-static void set_list_columns(Eider__V1__StageSpec *s) {
+static void set_list_columns(Eider__V1__StageSpec *s, const struct ei_write *w) {
     for (size_t i = 0; i < s->n_columns; i++)
         eider__v1__column__free_unpacked(s->columns[i], NULL);
     free(s->columns);
-    s->n_columns = EI_ARRAY_LEN(LIST_COLUMNS);
+    s->n_columns = list_width(w);
     s->columns = ei_calloc(s->n_columns, sizeof *s->columns);
     for (size_t i = 0; i < s->n_columns; i++)
         s->columns[i] = new_column(ei_strdup(LIST_COLUMNS[i][0]), LIST_COLUMNS[i][1]);
@@ -208,7 +215,7 @@ int ei_output_attach(struct ei_binder *b, Eider__V1__JobSpec *spec, struct ei_wr
         ei_sink_writes_once(w->remote))
         gather(spec, query);
     Eider__V1__StageSpec *last = spec->stages[spec->n_stages - 1];
-    set_list_columns(last);
+    set_list_columns(last, w);
     last->files = new_output(w, query->count, p);
     char *plan = ei_asprintf("%swrites: %s into %s\n", spec->plan_text, w->options, w->target);
     ei_message_set(&spec->plan_text, plan);
@@ -216,30 +223,82 @@ int ei_output_attach(struct ei_binder *b, Eider__V1__JobSpec *spec, struct ei_wr
     return 0;
 }
 
+/* As gather(), but rows with the same key meet in one of several tasks. */
+static void distribute(Eider__V1__JobSpec *spec, const struct ei_plan_schema *query,
+                       const char *key, uint32_t tasks) {
+    Eider__V1__StageSpec *from = spec->stages[spec->n_stages - 1];
+    struct ei_plan_schema keyed = {0};
+    struct ei_buf names = {0};
+    for (size_t i = 0; i < query->count; i++) {
+        ei_buf_printf(&names, "%sc%zu", i == 0 ? "" : ", ", i);
+        ei_plan_schema_add(&keyed, query->columns[i].name, query->columns[i].type);
+    }
+    ei_plan_schema_add(&keyed, "key", "BIGINT");
+    ei_message_adopt(
+        &from->sql,
+        ei_asprintf("SELECT %s, CAST(%s AS BIGINT) AS c%zu FROM (%s\n) AS eider_stage(%s)",
+                    names.data, key, query->count, from->sql, names.data));
+    from->columns = ei_realloc(from->columns, keyed.count * sizeof *from->columns);
+    from->columns[from->n_columns++] = new_column(ei_strdup("key"), "BIGINT");
+    gather(spec, &keyed);
+    from->output = EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH;
+    from->key_columns = ei_realloc(from->key_columns, sizeof *from->key_columns);
+    from->key_columns[0] = (uint32_t)query->count;
+    from->n_key_columns = 1;
+    from->partitions = spec->stages[spec->n_stages - 1]->tasks = tasks;
+    ei_message_set(&spec->stages[spec->n_stages - 1]->name, "rows by partition");
+    ei_plan_schema_release(&keyed);
+    ei_buf_release(&names);
+}
+
+void ei_output_attach_parts(Eider__V1__JobSpec *spec, const struct ei_write *w,
+                            const struct ei_plan_schema *query, const char *key, uint32_t tasks,
+                            const Eider__V1__FileOutput *files) {
+    Eider__V1__StageSpec *last = spec->stages[spec->n_stages - 1];
+    drop_alternative(last);
+    if (last->tasks > 1 && tasks == 1)
+        gather(spec, query);
+    else if (last->tasks > 1 && key != NULL)
+        distribute(spec, query, key, EI_MIN(tasks > 0 ? tasks : last->tasks, WRITERS_MAX));
+    last = spec->stages[spec->n_stages - 1];
+    set_list_columns(last, w);
+    last->files = ei_message_copy(&files->base);
+    last->files->width = (uint32_t)query->count;
+    ei_message_set(&last->files->directory, w->staging);
+    ei_message_adopt(&spec->plan_text, ei_asprintf("%swrites: %s into %s\n", spec->plan_text,
+                                                   w->format->name, w->target));
+}
+
 /* ---- what was written ---- */
 
-static int add_chunk(duckdb_data_chunk chunk, struct ei_written_list *out, struct ei_error *e) {
+static int add_chunk(duckdb_data_chunk chunk, struct ei_write *w, struct ei_error *e) {
+    struct ei_written_list *out = &w->files;
     const uint64_t *bytes = duckdb_vector_get_data(duckdb_data_chunk_get_vector(chunk, 1));
     const uint64_t *rows = duckdb_vector_get_data(duckdb_data_chunk_get_vector(chunk, 2));
     int rc = 0;
     for (idx_t i = 0; rc == 0 && i < duckdb_data_chunk_get_size(chunk); i++) {
         char *path = ei_batch_text(chunk, 0, i);
         rc = ei_written_add(out, path != NULL ? path : ei_strdup(""), bytes[i], rows[i], e);
+        if (w->transaction == NULL)
+            continue;
+        duckdb_string_t *details = duckdb_vector_get_data(duckdb_data_chunk_get_vector(chunk, 3));
+        out->items[out->count - 1].details =
+            eider__v1__written_file__unpack(NULL, duckdb_string_t_length(details[i]),
+                                            (const uint8_t *)duckdb_string_t_data(&details[i]));
     }
     return rc;
 }
 
 int ei_output_list(struct ei_query_host *h, uint64_t job, const struct ei_rows_file *files,
-                   size_t count, struct ei_written_list *out, struct ei_error *e) {
+                   size_t count, struct ei_write *w, struct ei_error *e) {
     struct ei_column columns[EI_ARRAY_LEN(LIST_COLUMNS)];
     struct ei_batches *batches = NULL;
     duckdb_data_chunk chunk = NULL;
     for (size_t i = 0; i < EI_ARRAY_LEN(columns); i++)
         columns[i] = (struct ei_column){LIST_COLUMNS[i][0], LIST_COLUMNS[i][1], EI_FORM_OWN};
-    int rc =
-        ei_batches_open(h, columns, EI_ARRAY_LEN(columns), job, files, count, NULL, &batches, e);
+    int rc = ei_batches_open(h, columns, list_width(w), job, files, count, NULL, &batches, e);
     while (rc == 0 && (rc = ei_batches_next(batches, &chunk, e)) == 0 && chunk != NULL) {
-        rc = add_chunk(chunk, out, e);
+        rc = add_chunk(chunk, w, e);
         duckdb_destroy_data_chunk(&chunk);
     }
     ei_batches_destroy(batches);

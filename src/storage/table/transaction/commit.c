@@ -73,10 +73,14 @@ static int make_metadata(struct ei_transaction *t, struct ei_error *e) {
         m->schema = ei_field_copy(a, &t->base->schema);
         m->partitioning = ei_terms_of_spec(a, &m->schema, &t->base->spec);
     }
-    t->changes_metadata = t->changes.count > 0;
     for (size_t i = 0; i < t->changes.count; i++)
         if (ei_metadata_apply(a, m, &t->changes.items[i], e) != 0)
             return ei_wrap(e, "table %s", t->table.name);
+    /* Each batch of a stream asks for the same evolution. */
+    if (!t->replaces_schema && t->operation != EI_OPERATION_ALTER &&
+        ei_field_same_type(&m->schema, &t->base->schema))
+        t->changes.count = 0;
+    t->changes_metadata = t->changes.count > 0;
     return 0;
 }
 
