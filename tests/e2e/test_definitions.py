@@ -109,13 +109,13 @@ def test_streams():
     writer.trigger(availableNow=True).toTable("sink", checkpointLocation=folder + "-complete").awaitTermination()
     eider("INSERT INTO sink (id) VALUES (2)")
     assert eider("FROM sink ORDER BY id") == [(1, 0), (2, 7)]
-    assert 'format "delta"' in error_of(lambda: writer.toTable("other", format="delta"))
+    assert 'format "hudi"' in error_of(lambda: writer.toTable("other", format="hudi"))
 
 
 def test_formats():
     frame, path = session().range(2), os.path.join(CLUSTER.home, "located")
     frame.write.saveAsTable("kept")
-    for name in ("orc", "delta", "iceberg", "hive", "csv"):
+    for name in ("orc", "hudi", "hive", "csv"):
         for write in (lambda: frame.write.format(name).saveAsTable("f"),
                       lambda: frame.write.format(name).mode("append").saveAsTable("kept"),
                       lambda: frame.writeTo("kept").using(name).createOrReplace(),
@@ -129,7 +129,7 @@ def test_formats():
     assert glob.glob(path + "/*.csv")
     assert 'which is "csv"' in error_of(lambda: frame.write.saveAsTable("located", format="json", mode="append"))
     agreed = spark_session.connect(**{"spark.eider.tables.storeAsParquet": "true"})
-    agreed.range(2).write.format("delta").saveAsTable("f")
+    agreed.range(2).write.format("hudi").saveAsTable("f")
     assert ("Provider", "parquet", "") in spark("DESCRIBE EXTENDED f")
 
 

@@ -8,6 +8,7 @@
 #include "sql/query/rights.h"
 #include "sql/query/stream/streaming.h"
 #include "sql/query/uploads.h"
+#include "sql/query/write/maintenance.h"
 #include "storage/table/directory/staging.h"
 
 #include <stdlib.h>
@@ -72,6 +73,7 @@ int ei_query_host_open(struct ei_query_host **out, const struct ei_query_host_op
 }
 
 void ei_query_host_stop(struct ei_query_host *h) {
+    ei_maintenance_stop(h);
     ei_streaming_stop_all(h);
     ei_query_stop_all(h);
     ei_graves_stop(h);

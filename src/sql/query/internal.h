@@ -62,9 +62,10 @@ struct ei_query_host { /* host.h */
     struct ei_long *long_ones;
     struct ei_test_sizes test;
     struct ei_graves *graves;
-    struct ei_map writes; /* job id -> struct ei_left: whose hidden directory is still there */
-    bool sweeping;        /* what went of others is being removed */
-    struct ei_map jobs;   /* job id -> struct ei_query */
+    struct ei_map maintenance; /* by the keys of tables */
+    struct ei_map writes;      /* job id -> struct ei_left: whose hidden directory is still there */
+    bool sweeping;             /* what went of others is being removed */
+    struct ei_map jobs;        /* job id -> struct ei_query */
     struct ei_streaming *streams; /* that have not ended */
     struct ei_query *queries;     /* all that live */
     size_t query_count;

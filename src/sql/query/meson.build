@@ -14,7 +14,7 @@ endforeach
 foreach name : ['answer', 'batches', 'fetch', 'figures', 'order', 'query', 'retry', 'session', 'streams', 'survey']
   query_sources += files('run' / name + '.c')
 endforeach
-foreach name : ['change', 'commit', 'copy', 'graves', 'left', 'output', 'submitted', 'uploads']
+foreach name : ['change', 'commit', 'copy', 'graves', 'left', 'maintenance', 'output', 'submitted', 'uploads']
   query_sources += files('write' / name + '.c')
 endforeach
 foreach name : ['catalog', 'change', 'kinds', 'master_calls', 'tables', 'database/database', 'masters/masters', 'paths/paths',

@@ -3,6 +3,7 @@
 
 #include "foundation/base/mem.h"
 #include "sql/query/prepare/scans.h"
+#include "sql/query/write/maintenance.h"
 #include "sql/runtime/types/type.h"
 
 #include <strings.h>
@@ -195,6 +196,8 @@ int ei_table_write_begin(struct ei_table_write *x) {
     const struct ei_write_layout *l = &x->t->layout;
     if (ei_transaction_begin(x->t, x->e) != 0 ||
         (x->t->changes_metadata && ei_may_use(x->in, x->table, EI_MAY_CHANGE, x->e) != 0))
+        return -1;
+    if (x->t->changes_metadata && ei_maintenance_check(x->t->metadata.properties, x->e) != 0)
         return -1;
     take_columns(x);
     x->rules = ei_arena_calloc(x->in->arena, l->rules.count, sizeof *x->rules);

@@ -6,7 +6,7 @@
 #include "sql/query/run/query.h"
 
 #include "foundation/base/mem.h"
-#include "storage/table/transaction.h"
+#include "sql/query/write/maintenance.h"
 
 #include <stdlib.h>
 
@@ -90,6 +90,7 @@ static void answer_transaction(struct ei_query *q, struct ei_transaction *t) {
             t->operation == EI_OPERATION_MERGE ? EI_ARRAY_LEN(counts) : 1;
         ei_table_rows_add(&t->result, counts);
     }
+    ei_maintenance_schedule(q, t);
     q->answer.result = &t->result;
     if (t->operation >= EI_OPERATION_ALTER)
         answer_result(q, &t->result);
