@@ -15,8 +15,8 @@ static size_t width_of(unsigned type) {
     return type < EI_ARRAY_LEN(WIDTHS) ? WIDTHS[type] : 0;
 }
 
-const struct ei_thrift *ei_thrift_field(const struct ei_thrift *value, int16_t id,
-                                        enum ei_thrift_type type) {
+const struct ei_thrift *ei_thrift_member(const struct ei_thrift *value, int16_t id,
+                                         enum ei_thrift_type type) {
     for (size_t i = 0; value != NULL && value->type == EI_THRIFT_STRUCT && i < value->count; i++)
         if (value->items[i].id == id && value->items[i].type == type)
             return &value->items[i];

@@ -61,8 +61,8 @@ void ei_thrift_write_message(const struct ei_thrift_message *m, struct ei_buf *o
 void ei_thrift_write(const struct ei_thrift *value, struct ei_buf *out);
 
 /* NULL unless the struct, which may be NULL, has this field with this type. */
-const struct ei_thrift *ei_thrift_field(const struct ei_thrift *value, int16_t id,
-                                        enum ei_thrift_type type);
+const struct ei_thrift *ei_thrift_member(const struct ei_thrift *value, int16_t id,
+                                         enum ei_thrift_type type);
 struct ei_thrift ei_thrift_text(int16_t id, const char *text); /* borrows it */
 
 #endif

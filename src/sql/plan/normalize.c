@@ -5,6 +5,7 @@
 
 #include "foundation/base/error.h"
 #include "foundation/base/mem.h"
+#include "foundation/base/buf.h"
 
 #include <string.h>
 
@@ -73,6 +74,17 @@ struct normalizing {
     int rc;
 };
 
+/* The schema of catalog.a.b.table is "a.b". */
+static void join_namespace(struct json_object *node, struct json_object *path) {
+    struct ei_buf schema = {0};
+    for (size_t i = 1; i + 1 < ei_tree_len(path); i++)
+        ei_buf_printf(&schema, "%s%s", i > 1 ? "." : "",
+                      json_object_get_string(ei_tree_at(path, i)));
+    ei_tree_set_str(node, "catalog_name", json_object_get_string(ei_tree_at(path, 0)));
+    ei_tree_set_str(node, "schema_name", schema.data);
+    ei_buf_release(&schema);
+}
+
 static bool normalize(void *arg, struct json_object *node) {
     struct normalizing *n = arg;
     const char *type = ei_tree_str(node, "type"), *writes = strstr(type, "_QUERY_NODE");
@@ -81,7 +93,9 @@ static bool normalize(void *arg, struct json_object *node) {
         n->rc = ei_fail(n->e, EI_UNSUPPORTED,
                         "%.*s cannot be part of a query: run it as a statement of its own",
                         (int)(writes - type), type);
-    if (ei_tree_len(member) > NAME_PARTS_MAX)
+    if (ei_tree_len(member) > NAME_PARTS_MAX && strcmp(type, "BASE_TABLE") == 0)
+        join_namespace(node, member);
+    else if (ei_tree_len(member) > NAME_PARTS_MAX)
         n->rc = ei_fail(n->e, EI_UNSUPPORTED,
                         "the name that ends with %s has more than three parts: nested schemas are "
                         "not supported",

@@ -112,7 +112,7 @@ static int check_reply(const struct method *m, const struct ei_thrift_message *r
     }
     if (failure == NULL)
         return 0;
-    const struct ei_thrift *message = ei_thrift_field(failure, 1, EI_THRIFT_STRING);
+    const struct ei_thrift *message = ei_thrift_member(failure, 1, EI_THRIFT_STRING);
     const char *text = message != NULL ? message->text : "it gives no reason";
     (void)ei_fail(e,
                   kind == 'N'   ? EI_NOT_FOUND
