@@ -1,9 +1,9 @@
 #!/bin/sh
-# Fetches Apache Spark's SQL test files and its texts of TPC-DS into tests/clients/build/spark-tests.
+# Fetches Apache Spark's SQL, XML and ORC test files and its texts of TPC-DS into tests/clients/build/spark-tests.
 # Running it again changes nothing.
 set -eu
 cd "$(dirname "$0")/../tests/clients"
-[ ! -d build/spark-tests ] || exit 0
+[ ! -d build/spark-tests/test-data/xml-resources ] || exit 0
 
 artifact=org.apache.spark:spark-sql_2.13:4.3.0:jar:tests
 mkdir -p build
@@ -13,5 +13,7 @@ trap 'rm -rf "$scratch"' EXIT
 echo "setup: fetching Apache Spark's test files"
 mvn -q -B dependency:copy -Dartifact=$artifact -DoutputDirectory="$scratch" >&2 ||
     { echo "setup: Maven could not fetch $artifact: is its repository reachable?" >&2; exit 1; }
-unzip -q "$scratch"/*-tests.jar 'sql-tests/*' 'test-data/postgresql/*' 'tpcds/*' -d "$scratch/files"
+unzip -q "$scratch"/*-tests.jar 'sql-tests/*' 'test-data/postgresql/*' 'tpcds/*' \
+    'test-data/xml-resources/*' 'test-data/*.orc' -d "$scratch/files"
+rm -rf build/spark-tests
 mv "$scratch/files" build/spark-tests

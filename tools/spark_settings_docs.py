@@ -94,7 +94,7 @@ def options() -> Iterator[str]:
     yield "As in Spark, an option that is not listed for a format does nothing."
     yield "[Files in PySpark](spark-files.md) has the rules.\n"
     yield "| Format | Honoured | Harmless | Refused |\n| --- | --- | --- | --- |"
-    for form in ("ALL", "CSV", "JSON", "TEXT", "PARQUET", "AVRO", "LIBSVM"):
+    for form in ("ALL", "CSV", "JSON", "TEXT", "XML", "PARQUET", "ORC", "AVRO", "LIBSVM"):
         for way in ("READ", "WRITE"):
             cells = [", ".join(f"`{name}`" + (f" other than {code(accepted.split('|'))}" if accepted else "")
                                for kind, name, forms, ways, accepted in rows

@@ -49,6 +49,10 @@ def spark(kind: str, tables: dict[str, str]) -> Run:
             form, _, path = rest.partition(" ")
             frame = session.read.csv(path, header=True, inferSchema=True) if form == "csv" else session.read.json(path)
             return sorted(frame.groupBy("l_shipmode").count().collect())
+        if word == "save":
+            form, _, path = rest.partition(" ")
+            read["lineitem"].write.save(path, form, compression="zstd")
+            return []
         if word == "sort":
             read["lineitem"].orderBy("l_extendedprice", "l_orderkey").write.parquet(rest)
             return []

@@ -123,7 +123,7 @@ def test_formats():
                       lambda: spark(f"CREATE TABLE f (id INT) USING {name}"),
                       lambda: spark(f"CREATE TABLE f STORED AS {name} AS SELECT 1 AS id")):
             assert f'format "{name}" is not supported' in error_of(write)
-    assert 'format "orc"' in error_of(lambda: frame.write.saveAsTable("f", format="orc", path=path))
+    assert 'format "hudi"' in error_of(lambda: frame.write.saveAsTable("f", format="hudi", path=path))
     assert not session().catalog.tableExists("f") and eider("SELECT count(*) FROM kept") == [(2,)]
     frame.write.saveAsTable("located", format="csv", path=path)
     assert glob.glob(path + "/*.csv")

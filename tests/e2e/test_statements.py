@@ -184,7 +184,7 @@ def test_copy_existing_target():
 
 def test_copy_refused():
     before = len(jobs())
-    for statement in (f"COPY (SELECT 1) TO '{path('x')}'", f"COPY (SELECT 1) TO '{path('x')}' (FORMAT xml)",
+    for statement in (f"COPY (SELECT 1) TO '{path('x')}'", f"COPY (SELECT 1) TO '{path('x')}' (FORMAT xlsx)",
                       f"COPY (SELECT 1) TO '{path('x.csv')}' (NONSENSE 1)",
                       f"COPY (SELECT 1) TO '{path('x.csv')}' (DELIMITER 'long delimiter')",
                       f"COPY (SELECT 1 AS a) TO '{path('x')}' (FORMAT csv, PARTITION_BY (b))",

@@ -1,8 +1,7 @@
 /* Spark's file formats: a line of options, then the bytes of a file. They are read with the types
  * that are inferred from them, or with the schema of the options. The same bytes are tried as a
  * path and as the file of a time zone. */
-#include "foundation/base/mem.h"
-#include "foundation/base/utf8.h"
+#include "file_columns.h"
 #include "sql/runtime/files/layout.h"
 #include "sql/runtime/files/reader.h"
 #include "sql/runtime/files/schema.h"
@@ -13,29 +12,6 @@
 #define FEATURES_MAX 1000
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static const struct ei_zone *no_zone(const char *name, size_t len) {
-    return NULL;
-}
-
-static const struct ei_file_clock CLOCK = {.zone.offset = 3600, .find = no_zone};
-
-static void check(const struct ei_file_column *c, size_t row) {
-    if (c->kind == EI_SPARK_STRUCT) {
-        for (size_t i = 0; i < c->child_count; i++) {
-            EI_ASSERT(c->valid[row] || !c->children[i].valid[row]);
-            check(&c->children[i], row);
-        }
-    } else if (c->valid[row] && c->kind >= EI_SPARK_ARRAY) {
-        const struct ei_list_entry *list = (const struct ei_list_entry *)c->data + row;
-        EI_ASSERT(list->offset + list->length <= c->children->rows);
-        for (size_t i = 0; i < list->length; i++)
-            check(c->children, list->offset + i);
-    } else if (c->valid[row] && c->kind == EI_SPARK_STRING) {
-        const union ei_string *s = (const union ei_string *)c->data + row;
-        EI_ASSERT(ei_utf8_valid(ei_string_bytes(s), s->inlined.length));
-    }
-}
 
 static void read_all(struct ei_file_reader *r, struct ei_chars text) {
     struct ei_error e;
@@ -118,7 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const char *options = ei_arena_strndup(&a, (const char *)data, (size_t)(end - data));
     if (ei_utf8_valid(options, strlen(options)) &&
         ei_file_options_parse(&a, options, false, &o, &e) == 0 && o.features <= FEATURES_MAX) {
-        if (o.format != EI_FILE_PARQUET)
+        if (o.format == EI_FILE_CSV || o.format == EI_FILE_JSON || o.format >= EI_FILE_TEXT)
             read_file(o, text, &a);
         as_path(&o, text, &a);
     }

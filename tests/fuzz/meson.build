@@ -11,6 +11,8 @@ fuzz_targets = {
   'avro': [source_dep],
   'catalog': [catalog_dep],
   'thrift': [thrift_dep],
+  'orc': [source_dep],
+  'xml': [runtime_dep],
   'connector': [connector_dep],
   'java_store': [connector_dep],
   'csv_cut': [text_dep],

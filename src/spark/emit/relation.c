@@ -144,7 +144,7 @@ static bool loses_aggregates(struct ei_compiler *c, const struct ei_rel *rel,
 
 /* Without the fence, DuckDB would parse each record again for a filter on its fields. */
 static const char *fenced(struct ei_compiler *c, const struct ei_expr *e) {
-    static const char *const PARSERS[] = {"from_json", "from_csv", "from_avro"};
+    static const char *const PARSERS[] = {"from_json", "from_csv", "from_xml", "from_avro"};
     const char *sql = ei_emit_expr(c, e);
     for (size_t i = 0; sql != NULL && e->kind == EI_EXPR_CALL && i < EI_ARRAY_LEN(PARSERS); i++)
         if (strcmp(e->call.name, PARSERS[i]) == 0)

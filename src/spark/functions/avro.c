@@ -1,7 +1,7 @@
 /* from_avro() and to_avro(): single values in Avro's binary encoding, as in Kafka's records. */
 #include "spark/functions/function.h"
 #include "spark/settings/options.h"
-#include "storage/text/avro/schema.h"
+#include "sql/runtime/files/avro.h"
 
 #include <string.h>
 #include <strings.h>
@@ -10,7 +10,7 @@ static const char *constant(struct ei_binding *b, size_t at) {
     const char *text = ei_constant_string(b->c, b->args[at]);
     if (text == NULL)
         (void)EI_MISMATCH(b, "TYPE_CHECK_FAILURE_WITH_HINT",
-                          "The second argument must be a constant string with an Avro schema");
+                          "The Avro schema must be a constant string");
     return text;
 }
 
@@ -95,77 +95,21 @@ static int resolve_read(struct ei_binding *b) {
     return 0;
 }
 
+static int resolve_schema_of(struct ei_binding *b) {
+    b->args = EI_EXPRS(b->c, b->args[0], b->args[0], b->args[1]).items;
+    if (resolve_read(b) != 0)
+        return -1;
+    return ei_rewrite(b, ei_literal_string(b->c, ei_type_sql_name(b->c->arena, b->type)));
+}
+
 /* ---- to_avro ---- */
-
-/* The least that hold so many digits and a sign. */
-static unsigned decimal_bytes(unsigned precision) {
-    unsigned __int128 limit = 1;
-    unsigned bytes = 1;
-    while (precision-- > 0)
-        limit *= 10;
-    while ((unsigned __int128)1 << (8 * bytes - 1) < limit)
-        bytes++;
-    return bytes;
-}
-
-/* The schema that Spark chooses. Names of types do not show in the encoding. False: it has none. */
-static bool put_schema(const struct ei_spark_type *t, bool nullable, struct ei_buf *out) {
-    static const char *const FLAT[EI_SPARK_MAP + 1] = {
-        [EI_SPARK_NULL] = "\"null\"",
-        [EI_SPARK_BINARY] = "\"bytes\"",
-        [EI_SPARK_BOOLEAN] = "\"boolean\"",
-        [EI_SPARK_BYTE] = "\"int\"",
-        [EI_SPARK_SHORT] = "\"int\"",
-        [EI_SPARK_INTEGER] = "\"int\"",
-        [EI_SPARK_LONG] = "\"long\"",
-        [EI_SPARK_FLOAT] = "\"float\"",
-        [EI_SPARK_DOUBLE] = "\"double\"",
-        [EI_SPARK_STRING] = "\"string\"",
-        [EI_SPARK_DATE] = "{\"type\":\"int\",\"logicalType\":\"date\"}",
-        [EI_SPARK_TIMESTAMP] = "{\"type\":\"long\",\"logicalType\":\"timestamp-micros\"}",
-        [EI_SPARK_TIMESTAMP_NTZ] = "{\"type\":\"long\",\"logicalType\":\"local-timestamp-micros\"}",
-        [EI_SPARK_TIME] = "{\"type\":\"long\",\"logicalType\":\"time-micros\"}",
-        [EI_SPARK_YEAR_MONTH] = "\"int\"",
-        [EI_SPARK_DAY_TIME] = "\"long\""};
-    bool known = true;
-    nullable &= t->kind != EI_SPARK_NULL;
-    ei_buf_puts(out, nullable ? "[" : "");
-    if (FLAT[t->kind] != NULL) {
-        ei_buf_puts(out, FLAT[t->kind]);
-    } else if (t->kind == EI_SPARK_DECIMAL) {
-        ei_buf_printf(out,
-                      "{\"type\":\"fixed\",\"size\":%u,\"logicalType\":\"decimal\","
-                      "\"precision\":%u,\"scale\":%u}",
-                      decimal_bytes(t->precision), t->precision, t->scale);
-    } else if (t->kind == EI_SPARK_STRUCT) {
-        ei_buf_puts(out, "{\"type\":\"record\",\"fields\":[");
-        for (const struct ei_spark_type *m = t->child; m != NULL; m = m->next) {
-            ei_buf_puts(out, "{\"name\":");
-            ei_buf_json_string(out, m->name, strlen(m->name));
-            ei_buf_puts(out, ",\"type\":");
-            known &= put_schema(m, !m->required, out);
-            ei_buf_puts(out, m->next != NULL ? "}," : "}");
-        }
-        ei_buf_puts(out, "]}");
-    } else if (ei_type_is_nested(t)) {
-        bool map = t->kind == EI_SPARK_MAP;
-        const struct ei_spark_type *item = map ? t->child->next : t->child;
-        ei_buf_puts(out, map ? "{\"type\":\"map\",\"values\":" : "{\"type\":\"array\",\"items\":");
-        known =
-            put_schema(item, !item->required, out) && (!map || t->child->kind == EI_SPARK_STRING);
-        ei_buf_putc(out, '}');
-    } else {
-        known = false;
-    }
-    ei_buf_puts(out, nullable ? ",\"null\"]" : "");
-    return known;
-}
 
 static int resolve_write(struct ei_binding *b) {
     struct ei_avro_node root = {0};
     struct ei_buf own = {0};
     bool given = ei_kind(b->args[1]) != EI_SPARK_NULL;
-    bool known = given || put_schema(b->args[0]->type, b->args[0]->nullable, &own);
+    bool known = given || ei_avro_put_schema(b->args[0]->type, b->args[0]->nullable,
+                                             EI_AVRO_RECORD_NAME, "", &own);
     const char *schema = given ? constant(b, 1) : ei_keep_text(b->c, &own);
     if (!known)
         return EI_REFUSE(b, "Avro has no type for %s",
@@ -183,6 +127,7 @@ static int resolve_write(struct ei_binding *b) {
 const struct ei_function EI_FN_AVRO[] = {
     {"from_avro", "exact binary, any, any=null", NULL, "eider_read_avro($*)", FN_NULLABLE, NULL,
      resolve_read},
+    {"schema_of_avro", "any, any=null", NULL, NULL, 0, NULL, resolve_schema_of},
     {"to_avro", "any, any=null", "binary", "eider_write_avro($2, $1)", 0, NULL, resolve_write},
     {0},
 };

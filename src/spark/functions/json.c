@@ -1,6 +1,6 @@
-/* JSON and CSV in strings. They are read and written by the code of Spark's file formats. */
+/* JSON, CSV and XML in strings. They are read and written by the code of Spark's file formats. */
 #include "sql/runtime/files/csv.h"
-#include "sql/runtime/files/infer.h"
+#include "sql/runtime/files/xml.h"
 #include "spark/functions/function.h"
 #include "spark/io/io.h"
 #include "spark/settings/options.h"
@@ -116,7 +116,7 @@ static int resolve_read(struct ei_binding *b) {
                              schema);
     if (t.kind == EI_SPARK_VARIANT && b->f->variant == EI_FILE_JSON)
         return ei_rewrite(b, EI_CALL(c, "try_parse_json", b->args[0]));
-    if (b->f->variant == EI_FILE_CSV ? t.kind != EI_SPARK_STRUCT : !ei_type_is_nested(&t))
+    if (b->f->variant != EI_FILE_JSON ? t.kind != EI_SPARK_STRUCT : !ei_type_is_nested(&t))
         return EI_MISMATCH(b, "INVALID_JSON_SCHEMA", "The schema cannot be \"%s\"",
                            ei_type_sql_name(c->arena, &t));
     b->type =
@@ -152,6 +152,16 @@ static int resolve_schema_of(struct ei_binding *b) {
         ei_infer_csv(&inference, splitter.fields, splitter.count);
         t = ei_infer_csv_schema(&inference, splitter.fields, splitter.count, c->arena);
         ei_csv_splitter_release(&splitter);
+    } else if (b->f->variant == EI_FILE_XML) {
+        struct ei_xml_parser *parser = ei_xml_parser_create(&o);
+        const struct ei_xml_node *root = ei_xml_parse_text(parser, ei_chars_of(text));
+        if (root != NULL)
+            ei_infer_xml(&inference, root);
+        else
+            ei_infer_corrupt_column(&inference);
+        valid = root != NULL || o.mode == EI_FILE_PERMISSIVE;
+        t = ei_infer_json_schema(&inference, c->arena);
+        ei_xml_parser_destroy(parser);
     } else if (text[0] != '\0') { /* any value, as the field of a record */
         valid = ei_infer_json(&inference, ei_chars_of(ei_format(c, "{\"a\":%s}", text)));
         t = ei_infer_json_schema(&inference, c->arena);
@@ -160,7 +170,7 @@ static int resolve_schema_of(struct ei_binding *b) {
     ei_inference_release(&inference);
     if (!valid)
         return ei_call_error(b, "MALFORMED_RECORD_IN_PARSING.WITHOUT_SUGGESTION",
-                             "The text is not valid JSON");
+                             "The text is not valid %s", o.format == EI_FILE_XML ? "XML" : "JSON");
     return ei_rewrite(
         b, ei_literal_string(c, ei_type_sql_name(c->arena, ei_type_as_nullable(c->arena, &t))));
 }
@@ -200,5 +210,8 @@ const struct ei_function EI_FN_JSON[] = {
     SCHEMA_OF("schema_of_csv", EI_FILE_CSV),
     WRITE("to_json", "exact struct|array|map|variant", EI_FILE_JSON),
     WRITE("to_csv", "exact struct", EI_FILE_CSV),
+    READ("from_xml", EI_FILE_XML),
+    SCHEMA_OF("schema_of_xml", EI_FILE_XML),
+    WRITE("to_xml", "exact struct", EI_FILE_XML),
     {0},
 };

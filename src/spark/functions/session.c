@@ -87,10 +87,10 @@ const struct ei_function EI_FN_SESSION[] = {
     LACKING("sentences", "rules for the sentences of languages"),
     LACKING("input_file_block_start input_file_block_length", "blocks of files as Spark has"),
     LACKING("timestamp_nanos unix_nanos", "nanoseconds"),
-    LACKING("from_xml schema_of_xml to_xml xpath xpath_boolean xpath_double xpath_float xpath_int "
+    LACKING("xpath xpath_boolean xpath_double xpath_float xpath_int "
             "xpath_long xpath_number xpath_short xpath_string",
-            "XML"),
-    LACKING("schema_of_avro from_protobuf to_protobuf", "functions for this format"),
+            "XPath"),
+    LACKING("from_protobuf to_protobuf", "functions for this format"),
     LACKING("approx_top_k_accumulate approx_top_k_combine approx_top_k_estimate count_min_sketch "
             "hll_sketch_agg hll_sketch_estimate hll_union hll_union_agg",
             "such sketch"),

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #define SQL "spark.sql."
+#define POSITIONAL "orc.force.positional.evolution"
 
 /* Settings that are the defaults of options. */
 static const struct {
@@ -30,6 +31,15 @@ static const struct {
     {SQL "parquet.datetimeRebaseModeInRead", "datetimeRebaseMode", EI_FILE_PARQUET},
     {SQL "parquet.int96RebaseModeInRead", "int96RebaseMode", EI_FILE_PARQUET},
     {SQL "parquet.mergeSchema", "mergeSchema", EI_FILE_PARQUET},
+    {SQL "orc.compression.codec", "orc.compress", EI_FILE_ORC},
+    {SQL "orc.mergeSchema", "mergeSchema", EI_FILE_ORC},
+    {"spark.eider.orc.timeZone", "orcTimeZone", EI_FILE_ORC},
+    {"spark.hadoop." POSITIONAL, POSITIONAL, EI_FILE_ORC},
+    {POSITIONAL, POSITIONAL, EI_FILE_ORC},
+    {SQL "avro.compression.codec", "compression", EI_FILE_AVRO},
+    {SQL "avro.deflate.level", "deflateLevel", EI_FILE_AVRO},
+    {SQL "avro.xz.level", "xzLevel", EI_FILE_AVRO},
+    {SQL "avro.zstandard.level", "zstandardLevel", EI_FILE_AVRO},
 };
 
 int ei_io_parse_options(struct ei_compiler *c, const char *text, bool writing,
@@ -58,7 +68,8 @@ static void put_defaults(const struct ei_compiler *c, enum ei_file_format format
 }
 
 static unsigned uses_of(enum ei_file_format format, bool writing, struct ei_options given) {
-    bool has_codec = false; /* it overrides Hadoop's settings */
+    /* A codec overrides Hadoop's settings. */
+    bool has_codec = format == EI_FILE_ORC || format == EI_FILE_AVRO;
     if (!writing)
         return EI_USE_READ | (format == EI_FILE_AVRO ? EI_USE_READ_AVRO : 0u);
     for (size_t i = 0; i < given.count; i++)
@@ -78,13 +89,13 @@ const char *ei_io_options(struct ei_compiler *c, const char *format, bool writin
     if (known == EI_FILE_FORMATS || (writing && known > EI_FILE_TEXT))
         return ei_unsupported(
             c, "The format \"%s\" is not supported for %s are", format,
-            writing ? "writing: parquet, csv, json and text"
-                    : "reading: parquet, csv, json, text, avro, binaryFile and libsvm");
+            writing ? "writing: parquet, orc, avro, csv, json, xml and text"
+                    : "reading: parquet, orc, avro, csv, json, xml, text, binaryFile and libsvm");
     unsigned uses = uses_of(known, writing, given);
     int rc = ei_check_access(c, uses, NULL);
     ei_file_options_add(&b, "format", ei_file_format_name(known));
     put_defaults(c, known, &b);
-    if (known == EI_FILE_CSV || known == EI_FILE_JSON)
+    if (ei_file_has_records(known))
         ei_io_put_time_policy(c, &b);
     for (size_t i = 0; rc >= 0 && i < given.count; i++) {
         const char *key = given.items[i].key, *value = given.items[i].value;
@@ -96,7 +107,12 @@ const char *ei_io_options(struct ei_compiler *c, const char *format, bool writin
                                 is_path ? ei_io_given_path(c, value) : value);
     }
     const char *text = ei_keep_text(c, &b);
-    return rc >= 0 && ei_io_parse_options(c, text, writing, out) == 0 ? text : NULL;
+    if (rc < 0 || ei_io_parse_options(c, text, writing, out) != 0)
+        return NULL;
+    if (known == EI_FILE_XML && out->xml.row_tag == NULL)
+        return ei_analysis_error(c, "XML_ROW_TAG_MISSING",
+                                 "The option `rowTag` is required for XML files");
+    return text;
 }
 
 int ei_io_check_table_calendar(struct ei_compiler *c, const char *table, const char *call) {
@@ -123,10 +139,11 @@ const char *ei_io_with_option(struct ei_compiler *c, const char *text, const cha
 
 const char *ei_io_read_call(struct ei_compiler *c, enum ei_file_format format, const char *paths,
                             const char *options) {
-    return ei_format(
-        c, "read_spark_%s(%s, options=%s)",
-        format == EI_FILE_PARQUET || format == EI_FILE_AVRO ? ei_file_format_name(format) : "files",
-        paths, ei_quote_string(c, options));
+    return ei_format(c, "read_spark_%s(%s, options=%s)",
+                     format == EI_FILE_PARQUET || format == EI_FILE_ORC || format == EI_FILE_AVRO
+                         ? ei_file_format_name(format)
+                         : "files",
+                     paths, ei_quote_string(c, options));
 }
 
 const char *ei_io_local_path(const char *path) {

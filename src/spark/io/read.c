@@ -104,7 +104,8 @@ static const struct ei_rel *files(struct ei_compiler *c, const struct ei_rel_rea
                               schema->child != NULL ? ei_spark_type_text(c->arena, schema) : "");
     bool by_values = o.format == EI_FILE_LIBSVM
                          ? o.features <= 0
-                         : schema == NULL && (o.format == EI_FILE_JSON || o.infer_schema);
+                         : schema == NULL && (o.format == EI_FILE_JSON || o.format == EI_FILE_XML ||
+                                              o.infer_schema);
     if (by_values && infer(c, &o, paths, &options) != 0)
         return NULL;
     /* As in Spark, a view keeps the columns that its files had. */
@@ -112,7 +113,7 @@ static const struct ei_rel *files(struct ei_compiler *c, const struct ei_rel_rea
         o.format == EI_FILE_PARQUET && c->analysis->view != UINT64_MAX
             ? ei_format(c, EI_SPARK_LASTING "view %" PRIu64 " */ ", c->analysis->view)
             : "";
-    bool by_footer = o.format == EI_FILE_PARQUET && schema == NULL;
+    bool by_footer = (o.format == EI_FILE_PARQUET || o.format == EI_FILE_ORC) && schema == NULL;
     const char *from = ei_io_read_call(
         c, o.format, paths,
         by_footer ? ei_io_with_option(c, options, "footerSchema", "true") : options);

@@ -86,17 +86,20 @@ static const struct ei_expr *directory_name(struct ei_compiler *c, const struct 
 /* ---- directories ---- */
 
 static const char *with_schema(struct ei_compiler *c, const struct ei_save *save,
-                               const struct ei_rel *rows) {
+                               enum ei_file_format format, const struct ei_rel *rows) {
     struct ei_spark_answer described;
     ei_describe_answer(c, rows, &described);
-    const char *schema =
-        ei_schema_footer(c->arena, ei_type_struct(c->arena, described.fields,
-                                                  rows->columns.count - save->keys.count));
+    const struct ei_spark_type *type =
+        ei_type_struct(c->arena, described.fields, rows->columns.count - save->keys.count);
+    struct ei_buf json = {0};
+    if (format == EI_FILE_AVRO) /* its types say whether they allow NULL */
+        ei_type_json(type, &json);
+    const char *schema = json.len > 0 ? ei_keep_text(c, &json) : ei_schema_footer(c->arena, type);
     return schema != NULL ? ei_io_with_option(c, save->options, "sparkSchema", schema)
                           : save->options;
 }
 
-static int copy(struct ei_compiler *c, const struct ei_save *save, const char *zone,
+static int copy(struct ei_compiler *c, const struct ei_save *save, const struct ei_file_options *o,
                 enum ei_copy_mode mode, const struct ei_rel *rows, struct ei_spark_deed *out) {
     struct ei_exprs columns = ei_all_columns(c, rows);
     struct ei_buf names = {0};
@@ -108,10 +111,10 @@ static int copy(struct ei_compiler *c, const struct ei_save *save, const char *z
             continue;
         }
         EI_APPEND(c, &s->copy.partition_by, columns.items[i]->name);
-        columns.items[i] = directory_name(c, columns.items[i], zone);
+        columns.items[i] = directory_name(c, columns.items[i], o->zone);
     }
-    s->copy.spark_options =
-        ei_io_with_option(c, with_schema(c, save, rows), "columns", ei_keep_text(c, &names));
+    s->copy.spark_options = ei_io_with_option(c, with_schema(c, save, o->format, rows), "columns",
+                                              ei_keep_text(c, &names));
     s->query = ei_emit_query(c, ei_project(c, rows, columns), true);
     return s->query != NULL ? 0 : -1;
 }
@@ -136,7 +139,7 @@ int ei_io_write_files(struct ei_compiler *c, const struct ei_save *save, const s
         marked.options = ei_io_with_option(c, save->options, "successFile", "false");
     out->path = save->path;
     ei_source_add(c, &out->outdates, EI_SPARK_SOURCE_PATH, save->path);
-    return copy(c, &marked, o.zone,
+    return copy(c, &marked, &o,
                 replaces ? EI_COPY_OVERWRITE
                 : there  ? EI_COPY_APPEND
                          : EI_COPY_CREATE,

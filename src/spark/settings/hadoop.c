@@ -39,6 +39,7 @@ static const struct rule RULES[] = {
     AFFECTS(READ_RDD, "textinputformat.record.delimiter", "\n"),
     AFFECTS(READ_RDD, "mapreduce.input.fileinputformat.input.dir.recursive|mapred.input.dir.recursive", "false"),
     AFFECTS(READ_AVRO, "avro.mapred.ignore.inputs.without.extension", "false"),
+    AFFECTS(WRITE, "orc.encrypt|orc.mask", ""),
     AFFECTS(WRITE, "fs.permissions.umask-mode", "022|22|0022"),
     AFFECTS(WRITE_TEXT, "mapreduce.output.fileoutputformat.compress|mapred.output.compress", "false"),
     AFFECTS(WRITE_RDD, "mapreduce.output.basename", "part"),

@@ -5,7 +5,6 @@
 #include "sql/duck/dialect.h"
 #include "sql/duck/errors.h"
 #include "sql/duck/rows.h"
-#include "sql/duck/spark_text.h"
 #include "sql/duck/functions/ml.h"
 #include "sql/duck/functions/moments.h"
 #include "sql/duck/functions/natives.h"
@@ -103,8 +102,6 @@ static int register_all(struct ei_duck_engine *engine, const struct ei_duck_engi
         status = ei_duck_register_natives(c, e) == 0 ? ei_duck_register_python(c, e) : -1;
     if (status == 0)
         status = ei_duck_register_summary(c, e) == 0 ? ei_duck_register_ml(c, e) : -1;
-    if (status == 0)
-        status = ei_duck_register_spark_text(c, e);
     for (size_t i = 0; status == 0 && i < o->registration_count; i++)
         status = o->registrations[i](c, e);
     if (status == 0)

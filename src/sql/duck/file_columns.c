@@ -1,6 +1,9 @@
 #include "sql/duck/file_columns.h"
 
 #include "foundation/base/mem.h"
+#include "sql/duck/api_v2.h"
+
+#define HEAP_STEP_BYTES (16u << 20)
 
 static void put_validity(const uint8_t *valid, size_t count, duckdb_vector v) {
     if (memchr(valid, 0, count) == NULL)
@@ -11,17 +14,36 @@ static void put_validity(const uint8_t *valid, size_t count, duckdb_vector v) {
         bits[i / 64] &= ~((uint64_t)!valid[i] << i % 64);
 }
 
-static void put_strings(const struct ei_file_column *c, size_t first, size_t count,
-                        duckdb_vector v) {
+/* The readers have checked that text is UTF-8. */
+static int put_strings(const struct ei_file_column *c, size_t first, size_t count,
+                       duckdb_vector v) {
     const union ei_string *from = (const union ei_string *)c->data + first;
     union ei_string *to = duckdb_vector_get_data(v);
-    for (size_t i = 0; i < count; i++)
-        if (!c->valid[first + i])
-            to[i] = (union ei_string){0};
-        else if (from[i].inlined.length <= EI_STRING_INLINE_MAX)
-            to[i] = from[i];
-        else
-            duckdb_vector_assign_string_element_len(v, i, from[i].far.ptr, from[i].far.length);
+    const uint8_t *valid = c->valid + first;
+    struct ei_v2_arena *arena = NULL;
+    uint8_t *heap = NULL;
+    size_t bytes = 0, room = 0;
+    for (size_t i = 0; i < count; i++) {
+        to[i] = valid[i] ? from[i] : (union ei_string){0};
+        bytes += to[i].far.length > EI_STRING_INLINE_MAX ? to[i].far.length : 0;
+    }
+    for (; bytes > 0; to++) {
+        size_t len = to->far.length;
+        if (len <= EI_STRING_INLINE_MAX)
+            continue;
+        if (room < len) {
+            room = EI_MAX(len, EI_MIN(bytes, (size_t)HEAP_STEP_BYTES));
+            if (duckdb_v2_vector_get_arena(v, &arena, NULL) != 0 ||
+                duckdb_v2_arena_allocate(arena, room, &heap, NULL) != 0)
+                return -1;
+        }
+        memcpy(to->far.prefix, to->far.ptr, sizeof to->far.prefix);
+        to->far.ptr = memcpy(heap, to->far.ptr, len);
+        heap += len;
+        room -= len;
+        bytes -= len;
+    }
+    return 0;
 }
 
 static int put_lists(const struct ei_file_column *c, size_t first, size_t count, duckdb_vector v) {
@@ -57,7 +79,7 @@ int ei_duck_put_file_column(const struct ei_file_column *c, size_t first, size_t
     else if (c->kind >= EI_SPARK_ARRAY)
         rc = put_lists(c, first, count, v);
     else if (c->kind == EI_SPARK_STRING || c->kind == EI_SPARK_BINARY)
-        put_strings(c, first, count, v);
+        rc = put_strings(c, first, count, v);
     else
         memcpy(duckdb_vector_get_data(v), (const char *)c->data + first * c->width,
                count * c->width);

@@ -6,6 +6,7 @@
 #include "sql/duck/functions/sieve.h"
 #include "sql/duck/views.h"
 #include "sql/executor/internal.h"
+#include "storage/source/file_writer.h"
 
 #include <inttypes.h>
 #include <malloc.h>
@@ -20,7 +21,7 @@ static int open_database(uint64_t memory_bytes, const char *spill_directory, uin
                          struct ei_duck_engine **out, struct ei_error *e) {
     static const ei_duck_register_fn registrations[] = {
         ei_duck_register_sources, ei_duck_register_packed, ei_duck_register_sieve,
-        ei_duck_register_ranges};
+        ei_duck_register_ranges, ei_duck_register_file_writer};
     struct ei_duck_engine_options o = {
         .memory_limit_bytes = database_limit(memory_bytes),
         .temp_directory = spill_directory,

@@ -3,6 +3,7 @@
 #include "sql/duck/memo.h"
 #include "foundation/base/mem.h"
 #include "foundation/os/os.h"
+#include "storage/source/file_writer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -91,9 +92,13 @@ int ei_host_connect(const struct ei_query_host *h, duckdb_connection *out, struc
 }
 
 int ei_host_duck_open(struct ei_query_host *h, struct ei_error *e) {
+    static const ei_duck_register_fn WRITER = ei_duck_register_file_writer;
     char *temp = ei_path_join(h->data_dir, "duckdb");
-    struct ei_duck_engine_options o = {
-        .memory_limit_bytes = EI_HOST_MEMORY_BYTES, .temp_directory = temp, .keeps_nothing = true};
+    struct ei_duck_engine_options o = {.memory_limit_bytes = EI_HOST_MEMORY_BYTES,
+                                       .temp_directory = temp,
+                                       .keeps_nothing = true,
+                                       .registrations = &WRITER,
+                                       .registration_count = 1};
     h->memo = ei_memo_create(EI_HOST_MEMO_BYTES);
     int rc = ei_duck_load(e);
     if (rc == 0)

@@ -401,6 +401,9 @@ struct ei_projection {
     size_t count;
 };
 void ei_projection_release(struct ei_projection *p);
+/* Completes ei_write_from_copy, and the plain projection, once the query's columns are known. */
+int ei_write_set_columns(const struct ei_statement *s, const struct ei_plan_schema *query,
+                         struct ei_write *w, struct ei_projection *p, struct ei_error *e);
 /* Unique names, as they are. */
 void ei_projection_plain(const struct ei_plan_schema *query, struct ei_projection *out);
 /* A table's columns; each has one of `values`. */

@@ -1,9 +1,10 @@
-/* The bytes of files on the shelf. Of Parquet all is fetched but the chunks that nobody wants, and
- * none of those in part: who reads one all the same finds no page there, and fails. */
+/* The bytes of files on the shelf. Of Parquet and ORC all is fetched but the chunks that nobody
+ * wants, and none of those in part: who reads one all the same finds no page there, and fails. */
 #include "foundation/base/hash.h"
 #include "foundation/base/mem.h"
 #include "storage/files/disk.h"
 #include "storage/files/shelf_entry.h"
+#include "storage/text/orc/file.h"
 #include "storage/text/parquet_chunks.h"
 
 #include <errno.h>
@@ -15,7 +16,8 @@
 #include <unistd.h>
 
 #define THREADS 8
-#define SMALL_BYTES (256u << 10) /* another request costs more than so many bytes */
+#define ORC_TAIL_BYTES (32u << 10) /* most footers fit */
+#define SMALL_BYTES (256u << 10)   /* another request costs more than so many bytes */
 
 struct filling { /* of one file, by one thread */
     struct ei_shelf *s;
@@ -207,6 +209,79 @@ static int repair(struct filling *x) {
     return rc;
 }
 
+/* ---- ORC ---- */
+
+struct orc_filling {
+    struct filling *filling;
+    struct ei_orc_file file;
+    bool *unread;           /* by column */
+    struct ei_range wanted; /* and not fetched yet */
+    int rc;
+};
+
+static bool read_orc(void *arg, uint64_t offset, void *to, size_t len) {
+    struct orc_filling *o = arg;
+    if (o->rc == 0)
+        o->rc = fetch(o->filling, offset, offset + len);
+    return o->rc == 0 && pread(o->filling->fd, to, len, (off_t)offset) == (ssize_t)len;
+}
+
+/* Ranges come in ascending order. Those that lie close together take one request. */
+static void want_range(struct orc_filling *o, uint64_t begin, uint64_t end) {
+    if (o->wanted.end == 0 || begin > o->wanted.end + SMALL_BYTES) {
+        if (o->rc == 0 && o->wanted.end > 0)
+            o->rc = fetch(o->filling, o->wanted.begin, o->wanted.end);
+        o->wanted.begin = begin;
+    }
+    o->wanted.end = end;
+}
+
+static void want_stripe(struct orc_filling *o, const struct ei_orc_stripe *stripe) {
+    struct ei_buf footer = {0};
+    uint64_t from = stripe->offset;
+    if (o->unread != NULL && stripe->footer.begin - from > SMALL_BYTES &&
+        (o->rc = fetch(o->filling, stripe->footer.begin, stripe->footer.end)) == 0 &&
+        ei_orc_read_message(&o->file, stripe->footer, &footer))
+        for (struct ei_orc_streams s = {ei_orc_message(&footer), {.end = from}};
+             ei_orc_next_stream(stripe, &s); from = s.range.end)
+            if (s.column >= o->file.type_count || !o->unread[s.column])
+                want_range(o, s.range.begin, s.range.end);
+    want_range(o, from, stripe->footer.end);
+    ei_buf_release(&footer);
+}
+
+/* Without a codec, a reader would take a hole for data. */
+static void find_unread(struct orc_filling *o, const struct ei_map *names) {
+    const struct ei_orc_file *f = &o->file;
+    if (names == NULL || names->count == 0 || f->compression.codec == EI_ORC_NONE)
+        return;
+    o->unread = ei_calloc(f->type_count, sizeof *o->unread);
+    for (size_t id = 1; id < f->type_count; id = f->types[id].end)
+        if (f->types[id].name != NULL && ei_map_get(names, f->types[id].name) != NULL)
+            memset(o->unread + id, true, f->types[id].end - id);
+}
+
+/* What is not understood comes whole: its reader says what is wrong with it. */
+static int fetch_orc(struct filling *x) {
+    const struct ei_shelf_want *w = x->want;
+    uint64_t size = x->entry->bytes;
+    struct orc_filling o = {x, .rc = fetch(x, size - ORC_TAIL_BYTES, size)};
+    bool known = ei_orc_file_open((struct ei_orc_input){read_orc, &o, size}, &o.file,
+                                  &(struct ei_error){0}) == 0;
+    if (known)
+        find_unread(&o, w->unread);
+    for (size_t i = 0; known && w->kind == EI_SHELF_ROWS && i < o.file.stripe_count; i++)
+        if (o.rc == 0 && ei_orc_has_stripe(&o.file.stripes[i], w->begin, w->end))
+            want_stripe(&o, &o.file.stripes[i]);
+    if (w->kind == EI_SHELF_ROWS) {
+        want_range(&o, known ? o.file.metadata.begin : 0, size);
+        want_range(&o, UINT64_MAX, 0);
+    }
+    free(o.unread);
+    ei_orc_file_release(&o.file);
+    return o.rc;
+}
+
 /* ---- Parquet ---- */
 
 static bool is_wanted(const struct ei_shelf_want *w, const struct ei_parquet_chunk *c) {
@@ -245,7 +320,7 @@ static int fetch_parquet(struct filling *x) {
                      ? ei_parquet_footer_bytes(tail, end)
                      : 0;
     if (len == 0)
-        return x->want->kind == EI_SHELF_FOOTER ? 0 : fetch(x, 0, end);
+        return fetch_orc(x);
     int rc = fetch(x, end - len, end);
     if (rc != 0 || x->want->kind == EI_SHELF_FOOTER)
         return rc;

@@ -2,6 +2,7 @@
 #include "storage/schema/codec.h"
 
 enum { NAME = 1, TYPE, ID, PRECISION, SCALE, CHILD, PHYSICAL_NAME, MAPPED_NAME, DEFAULT };
+enum { OP = 1, FIELD, OPERAND };
 
 #define DEPTH_MAX (EI_FIELD_DEPTH_MAX + 2)
 
@@ -94,4 +95,43 @@ static struct ei_field decode_field(struct ei_arena *a, struct ei_pb body, unsig
 
 struct ei_field ei_field_decode(struct ei_arena *a, struct ei_pb body) {
     return decode_field(a, body, 0);
+}
+
+void ei_predicate_encode(struct ei_buf *out, const struct ei_predicate *p) {
+    ei_pb_put_number(out, OP, p->op);
+    if (p->op > EI_PREDICATE_OR)
+        ei_field_encode(out, FIELD, p->field);
+    for (size_t i = 0; p->op != EI_PREDICATE_UNKNOWN && i < p->count; i++) {
+        struct ei_buf part = {0};
+        if (p->op > EI_PREDICATE_OR) {
+            ei_value_encode(out, OPERAND, p->values[i]);
+        } else {
+            ei_predicate_encode(&part, &p->parts[i]);
+            ei_pb_put_message(out, OPERAND, &part);
+        }
+    }
+}
+
+static struct ei_predicate decode_predicate(struct ei_arena *a, struct ei_pb m, unsigned depth) {
+    uint64_t op = ei_pb_number(m, OP, EI_PREDICATE_UNKNOWN);
+    struct ei_pb_field f;
+    size_t count = 0;
+    for (struct ei_pb rest = m; ei_pb_next(&rest, &f);)
+        count += f.number == OPERAND;
+    if (depth > DEPTH_MAX || op > EI_PREDICATE_STARTS_WITH || (op >= EI_PREDICATE_LT && count != 1))
+        return (struct ei_predicate){EI_PREDICATE_UNKNOWN};
+    struct ei_field *field = ei_arena_alloc(a, sizeof *field);
+    struct ei_value *values = ei_arena_calloc(a, count + 1, sizeof *values);
+    struct ei_predicate *parts = ei_arena_calloc(a, count + 1, sizeof *parts);
+    *field = ei_field_decode(a, ei_pb_message(m, FIELD));
+    for (size_t i = 0; ei_pb_next(&m, &f);)
+        if (f.number == OPERAND && op > EI_PREDICATE_OR)
+            values[i++] = ei_value_decode(a, f.body);
+        else if (f.number == OPERAND)
+            parts[i++] = decode_predicate(a, f.body, depth + 1);
+    return (struct ei_predicate){(enum ei_predicate_op)op, field, values, parts, count};
+}
+
+struct ei_predicate ei_predicate_decode(struct ei_arena *a, struct ei_pb message) {
+    return decode_predicate(a, message, 0);
 }

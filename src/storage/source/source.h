@@ -28,11 +28,14 @@
     X(text)                                                                                        \
     X(access_log)                                                                                  \
     X(avro)                                                                                        \
+    X(orc)                                                                                         \
+    X(xml)                                                                                         \
     X(jdbc)                                                                                        \
     X(kafka)                                                                                       \
     X(survey)                                                                                      \
     X(spark_parquet)                                                                               \
     X(spark_avro)                                                                                  \
+    X(spark_orc)                                                                                   \
     X(spark_files)                                                                                 \
     X(sql)
 
@@ -117,7 +120,7 @@ enum ei_source_input {
     EI_SOURCE_NO_FILES, /* anything: describe looks at the call itself, and sets the label */
     EI_SOURCE_TEXT,     /* files that may be compressed as a whole, and may grow */
     EI_SOURCE_BINARY,   /* files that do not change */
-    EI_SOURCE_FOOTERS,  /* the same; of remote ones the gateway fetches the Parquet footers only */
+    EI_SOURCE_FOOTERS,  /* the same; of remote ones the gateway fetches the footers only */
 };
 
 struct ei_source {

@@ -309,10 +309,11 @@ static int choose_source(struct ei_facts *f, struct ei_error *e) {
         return 0;
     if (f->call->function[0] != '\0')
         return ei_fail(e, EI_UNSUPPORTED, "%s does not read files", f->call->function);
-    return ei_fail(e, EI_INVALID,
-                   "the name of %s does not say its format: use read_csv('...'), "
-                   "read_json, read_parquet, read_avro, read_lines or read_access_log",
-                   f->files[0].path);
+    return ei_fail(
+        e, EI_INVALID,
+        "the name of %s does not say its format: use read_csv('...'), "
+        "read_json, read_parquet, read_orc, read_avro, read_xml, read_lines or read_access_log",
+        f->files[0].path);
 }
 
 void ei_facts_set_label(struct ei_facts *f) {

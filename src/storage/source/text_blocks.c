@@ -26,6 +26,7 @@ struct ei_text_blocks {
     const int *fds;            /* or NULL */
     size_t slice_count, slice; /* slices[slice] is the next to open */
     bool open, tolerant, damaged;
+    char last; /* of each block */
     enum format format;
     const char *path;
     uint64_t offset; /* of the next block in the file */
@@ -66,6 +67,7 @@ bool ei_text_is_compressed(const char *path) {
 struct ei_text_blocks *ei_text_blocks_create(Eider__V1__FileSlice *const *slices, size_t count) {
     struct ei_text_blocks *b = ei_calloc(1, sizeof *b);
     b->slices = slices;
+    b->last = '\n';
     b->slice_count = count;
     b->fd = -1;
     return b;
@@ -84,6 +86,10 @@ static void close_packed(struct ei_text_blocks *b) {
 
 void ei_text_blocks_opened(struct ei_text_blocks *b, const int *fds) {
     b->fds = fds;
+}
+
+void ei_text_blocks_end_with(struct ei_text_blocks *b, char last) {
+    b->last = last;
 }
 
 void ei_text_blocks_tolerate(struct ei_text_blocks *b, bool tolerant) {
@@ -137,9 +143,9 @@ static bool next_plain(struct ei_text_blocks *b, struct ei_text_block *block) {
         return false;
     size_t n = EI_MIN(b->text_len, (size_t)EI_TEXT_BLOCK_BYTES);
     if (n < b->text_len) {
-        const char *end = memrchr(b->text, '\n', n);
+        const char *end = memrchr(b->text, b->last, n);
         if (end == NULL)
-            end = memchr(b->text + n, '\n', b->text_len - n);
+            end = memchr(b->text + n, b->last, b->text_len - n);
         n = end != NULL ? (size_t)(end - b->text) + 1 : b->text_len;
     }
     *block = (struct ei_text_block){b->text, n, true, b->path, b->offset};
@@ -187,7 +193,7 @@ static int read_packed(struct ei_text_blocks *b, struct ei_error *e) {
 
 static int broken(struct ei_text_blocks *b, const char *why, struct ei_error *e) {
     if (b->tolerant) {
-        const char *end = memrchr(b->plain, '\n', b->plain_len);
+        const char *end = memrchr(b->plain, b->last, b->plain_len);
         b->plain_len = end != NULL ? (size_t)(end - b->plain) + 1 : 0;
         b->packed_at = b->packed_len;
         b->damaged = b->packed_end = true;
@@ -296,7 +302,7 @@ static int next_packed(struct ei_text_blocks *b, struct ei_text_block *block, st
         if (b->plain_len == 0)
             return 0;
         bool last = b->plain_len < b->plain_capacity;
-        const char *end = last ? NULL : memrchr(b->plain, '\n', b->plain_len);
+        const char *end = last ? NULL : memrchr(b->plain, b->last, b->plain_len);
         if (!last && end == NULL)
             continue;
         size_t n = last ? b->plain_len : (size_t)(end - b->plain) + 1;

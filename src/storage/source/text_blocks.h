@@ -30,6 +30,8 @@ struct ei_text_block {
 struct ei_text_blocks *ei_text_blocks_create(Eider__V1__FileSlice *const *slices, size_t count);
 /* They are open already: the descriptor of each, or -1. The same holds for these. */
 void ei_text_blocks_opened(struct ei_text_blocks *b, const int *fds);
+/* Blocks then end with this byte instead of a line end. */
+void ei_text_blocks_end_with(struct ei_text_blocks *b, char last);
 /* A damaged compressed file then ends with its last whole line before the damage. */
 void ei_text_blocks_tolerate(struct ei_text_blocks *b, bool tolerant);
 bool ei_text_blocks_damaged(const struct ei_text_blocks *b); /* has that happened? */

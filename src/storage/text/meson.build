@@ -1,3 +1,5 @@
+text_deps = [base_dep, wire_dep, json_c_dep, zlib_dep, zstd_dep, dependency('liblz4', static: linked_in),
+  dependency('libbrotlidec', static: linked_in)]
 text_lib = static_library('ei_text',
   'access_format.c',
   'access_log.c',
@@ -14,10 +16,13 @@ text_lib = static_library('ei_text',
   'indices.c',
   'json_walk.c',
   'mentions.c',
+  'orc/codec.c',
+  'orc/file.c',
   'parquet_chunks.c',
   'repair.c',
+  'snappy.c',
   'sql.c',
   'thrift.c',
-  include_directories: inc, dependencies: [base_dep, wire_dep, json_c_dep])
+  include_directories: inc, dependencies: text_deps)
 text_dep = declare_dependency(link_with: text_lib, include_directories: inc,
-  dependencies: [base_dep, wire_dep, json_c_dep])
+  dependencies: text_deps)

@@ -232,7 +232,7 @@ static int to_storage(struct ei_spark_query *q, const char *format, struct ei_sp
     if (!table && !kafka && format[0] != '\0' && ei_file_format_find(format) == EI_FILE_FORMATS)
         return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
                              "The format \"%.100s\" is not a streaming sink: parquet, csv, json, "
-                             "text, kafka, memory, "
+                             "orc, avro, xml, text, kafka, memory, "
                              "console and noop are, and foreachBatch() can write to any other",
                              format);
     if (q->spec.mode == EI_STREAM_UPDATE ? !kafka

@@ -244,7 +244,8 @@ static int copy(const struct ei_prepare_input *in, struct ei_binder *b,
         rc = ei_prepare_query(in, b, s->query, &schema, &out->spec, e);
     if (rc == 0 && !s->explain) {
         ei_projection_plain(&schema, &projection);
-        rc = keep_digits(b, out->write, &schema, &projection, e) != 0
+        rc = ei_write_set_columns(s, &schema, out->write, &projection, e) != 0 ||
+                     keep_digits(b, out->write, &schema, &projection, e) != 0
                  ? -1
                  : ei_prepare_write(in, out->write, e);
     }

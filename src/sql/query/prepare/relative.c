@@ -225,7 +225,8 @@ int ei_relative_expand(struct ei_binder *b, struct json_object *node, bool *chan
     }
     if (paths.stored != NULL)
         return ei_fail(e, EI_UNSUPPORTED,
-                       "%s: %s cannot read a URI; read_csv, read_json, read_parquet, read_avro, "
+                       "%s: %s cannot read a URI; read_csv, read_json, read_parquet, read_orc, "
+                       "read_xml, read_avro, "
                        "read_lines and read_access_log can",
                        paths.stored, READERS[reader].name);
     if (paths.below + paths.beside == 0)

@@ -2,7 +2,8 @@
 #include "sql/query/internal.h"
 #include "foundation/base/mem.h"
 #include "foundation/os/os.h"
-#include "sql/runtime/files/options.h"
+#include "sql/runtime/files/sql_options.h"
+#include "storage/source/file_writer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,8 @@ static const struct ending {
 } ENDINGS[] = {
     {".parquet", "parquet", false}, {".csv", "csv", false},   {".tsv", "csv", true},
     {".txt", "csv", false},         {".json", "json", false}, {".jsonl", "json", false},
-    {".ndjson", "json", false},
+    {".ndjson", "json", false},     {".orc", "orc", false},   {".avro", "avro", false},
+    {".xml", "xml", false},
 };
 
 /* Options that DuckDB's COPY gets as they stand. */
@@ -103,16 +105,30 @@ static void put_option(struct ei_buf *sql, const struct ei_copy_option *o) {
     }
 }
 
-static int check_option(const struct ei_copy_option *o, struct ei_error *e) {
-    static const char *const OURS[] = {"per_thread_output", "file_extension"};
+/* The format if DuckDB has no writer for it; else EI_FILE_FORMATS. */
+static enum ei_file_format own_format(const struct ei_statement *s) {
+    const struct ending *ending = ending_of(s->copy.target);
+    enum ei_file_format format = ei_file_format_find(s->copy.format != NULL ? s->copy.format
+                                                     : ending != NULL       ? ending->format
+                                                                            : "");
+    return s->copy.spark_options == NULL && format >= EI_FILE_XML && format <= EI_FILE_AVRO
+               ? format
+               : EI_FILE_FORMATS;
+}
+
+static bool names_files(const struct ei_copy_option *o) {
+    return strcmp(o->name, "per_thread_output") == 0 || strcmp(o->name, "file_extension") == 0;
+}
+
+static int check_option(const struct ei_statement *s, const struct ei_copy_option *o,
+                        struct ei_error *e) {
     if (strcmp(o->name, "overwrite_or_ignore") == 0)
         return ei_fail(e, EI_UNSUPPORTED,
                        "COPY: OVERWRITE_OR_IGNORE would leave old files beside new ones; use "
                        "OVERWRITE to replace the target or APPEND to add to it");
-    for (size_t i = 0; i < EI_ARRAY_LEN(OURS); i++)
-        if (strcmp(o->name, OURS[i]) == 0)
-            return 0;
-    if (!is_passed(o->name))
+    if (names_files(o))
+        return 0;
+    if (!is_passed(o->name) && own_format(s) == EI_FILE_FORMATS)
         return ei_fail(e, EI_UNSUPPORTED, "COPY: the option %s is not known here", o->name);
     bool list = strcmp(o->name, "force_quote") == 0;
     return o->values.count <= 1 || list
@@ -136,7 +152,7 @@ static char *extension_of(const struct ei_statement *s, const char *format) {
     const struct ei_copy_option *c = find(s, "compression"), *own = find(s, "file_extension");
     if (own != NULL && own->values.count == 1 && strpbrk(own->values.items[0], "./") == NULL)
         format = own->values.items[0];
-    bool text = strcmp(format, "parquet") != 0;
+    bool text = strcmp(format, "parquet") != 0 && own_format(s) == EI_FILE_FORMATS;
     const char *packed = "";
     if (text && c != NULL && c->values.count == 1)
         packed = strcasecmp(c->values.items[0], "gzip") == 0   ? ".gz"
@@ -149,13 +165,14 @@ static int read_format(const struct ei_statement *s, const struct ending *ending
                        const char **format, struct ei_error *e) {
     *format = s->copy.format == NULL && ending != NULL ? ending->format : s->copy.format;
     if (*format == NULL)
-        return ei_fail(
-            e, EI_INVALID,
-            "COPY: the path does not say the format: give (FORMAT parquet), csv or json");
+        return ei_fail(e, EI_INVALID,
+                       "COPY: the path does not say the format: give (FORMAT parquet), csv, json, "
+                       "orc, avro or xml");
     for (size_t i = 0; i < EI_ARRAY_LEN(ENDINGS); i++)
         if (strcmp(*format, ENDINGS[i].format) == 0)
             return 0;
-    return ei_fail(e, EI_UNSUPPORTED, "COPY: there is no format %s: use parquet, csv or json",
+    return ei_fail(e, EI_UNSUPPORTED,
+                   "COPY: there is no format %s: use parquet, csv, json, orc, avro or xml",
                    *format);
 }
 
@@ -179,6 +196,8 @@ static int read_plain(const struct ei_statement *s, const struct ending *ending,
         return -1;
     w->extension = extension_of(s, format);
     free(without_compression(s->copy.target, &compression));
+    if (own_format(s) != EI_FILE_FORMATS)
+        return 0; /* its options need the columns */
     ei_buf_printf(sql, "FORMAT %s", format);
     put_from_path(s, sql, compression, ending);
     for (size_t i = 0; i < s->copy.options.count; i++)
@@ -204,7 +223,7 @@ static int read_spark(const char *text, struct ei_write *w, struct ei_buf *sql,
             ei_asprintf(".%s%s", o.format == EI_FILE_TEXT ? "txt" : ei_file_format_name(o.format),
                         ei_file_codec_ending(o.codec));
         ei_buf_puts(sql, o.format == EI_FILE_PARQUET ? "FORMAT parquet, COMPRESSION "
-                                                     : "FORMAT spark_text, SPARK ");
+                                                     : "FORMAT " EI_FILE_WRITER ", SPARK ");
         ei_buf_sql_string(sql, o.format == EI_FILE_PARQUET ? o.compression : text);
         if (o.format == EI_FILE_PARQUET && o.spark_schema != NULL) {
             ei_buf_puts(sql, ", KV_METADATA {'org.apache.spark.sql.parquet.row.metadata': ");
@@ -223,7 +242,7 @@ int ei_write_from_copy(const struct ei_statement *s, const char *directory, stru
     const struct ending *ending = spark == NULL ? ending_of(s->copy.target) : NULL;
     struct ei_buf sql = {0};
     for (size_t i = 0; i < s->copy.options.count; i++)
-        if (check_option(&s->copy.options.items[i], e) != 0)
+        if (check_option(s, &s->copy.options.items[i], e) != 0)
             return -1;
     if (strstr(s->copy.target, "://") != NULL && !ei_is_far(s->copy.target))
         return ei_fail(e, EI_UNSUPPORTED,
@@ -245,4 +264,81 @@ int ei_write_from_copy(const struct ei_statement *s, const char *directory, stru
     }
     w->options = ei_buf_steal(&sql);
     return 0;
+}
+
+/* ---- ORC, Avro and XML ---- */
+
+static int put_own_options(const struct ei_statement *s, struct ei_buf *text, struct ei_error *e) {
+    const char *compression;
+    free(without_compression(s->copy.target, &compression));
+    if (compression != NULL && own_format(s) != EI_FILE_XML)
+        return ei_fail(
+            e, EI_INVALID,
+            "COPY: this format compresses its own data: remove the path's last extension");
+    ei_sql_options_begin(text, own_format(s));
+    if (compression != NULL)
+        ei_file_options_add(text, "compression", compression);
+    for (size_t i = 0; i < s->copy.options.count; i++) {
+        const struct ei_copy_option *o = &s->copy.options.items[i];
+        if (!names_files(o) &&
+            ei_sql_options_add(text, own_format(s), true, o->name,
+                               o->values.count > 0 ? o->values.items[0] : "true", e) != 0)
+            return ei_wrap(e, "COPY");
+    }
+    return 0;
+}
+
+/* The writer knows Spark's types, and DuckDB does not tell it the names. */
+static int put_own_columns(const struct ei_statement *s, const struct ei_plan_schema *query,
+                           struct ei_arena *a, struct ei_projection *p, struct ei_buf *names,
+                           struct ei_error *e) {
+    for (size_t i = 0; i < query->count; i++) {
+        const struct ei_plan_column *c = &query->columns[i];
+        const char *type =
+            strcmp(c->type, "\"NULL\"") == 0 ? "INTEGER" : ei_spark_type_seen(a, c->type);
+        struct ei_buf item = {0};
+        bool is_key = false;
+        for (size_t k = 0; k < s->copy.partition_by.count; k++)
+            is_key |= strcasecmp(s->copy.partition_by.items[k], c->name) == 0;
+        if (is_key)
+            continue;
+        if (type == NULL || strcmp(c->type, "TIMESTAMP_NS") == 0)
+            return ei_fail(
+                e, EI_UNSUPPORTED,
+                "column %s has the type %s, which cannot be written as %s: cast it in the query",
+                c->name, c->type, ei_file_format_name(own_format(s)));
+        ei_file_names_add(names, c->name);
+        ei_buf_printf(&item, "CAST(c%zu AS %s) AS ", i, type);
+        ei_buf_sql_ident(&item, c->name);
+        free(p->items[i]);
+        p->items[i] = ei_buf_steal(&item);
+    }
+    return 0;
+}
+
+int ei_write_set_columns(const struct ei_statement *s, const struct ei_plan_schema *query,
+                         struct ei_write *w, struct ei_projection *p, struct ei_error *e) {
+    struct ei_arena arena = {0};
+    struct ei_buf text = {0}, names = {0}, sql = {0};
+    struct ei_file_options o;
+    if (own_format(s) == EI_FILE_FORMATS)
+        return 0;
+    bool valid = put_own_options(s, &text, e) == 0 &&
+                 ei_file_options_parse(&arena, text.data, true, &o, e) == 0 &&
+                 put_own_columns(s, query, &arena, p, &names, e) == 0;
+    if (valid) {
+        char *extension = ei_asprintf("%s%s", w->extension, ei_file_codec_ending(o.codec));
+        ei_file_options_add(&text, "columns", names.len > 0 ? names.data : "");
+        ei_buf_puts(&sql, "FORMAT " EI_FILE_WRITER ", SPARK ");
+        ei_buf_sql_string(&sql, text.data);
+        ei_buf_puts(&sql, w->options);
+        free(w->options);
+        free(w->extension);
+        w->options = ei_buf_steal(&sql);
+        w->extension = extension;
+    }
+    ei_buf_release(&text);
+    ei_buf_release(&names);
+    ei_arena_release(&arena);
+    return valid ? 0 : -1;
 }

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-static size_t width_of(const struct ei_spark_type *t) {
+size_t ei_file_column_width(const struct ei_spark_type *t) {
     switch (t->kind) {
     case EI_SPARK_STRUCT:
         return 0;
@@ -15,6 +15,7 @@ static size_t width_of(const struct ei_spark_type *t) {
     case EI_SPARK_INTEGER:
     case EI_SPARK_FLOAT:
     case EI_SPARK_DATE:
+    case EI_SPARK_YEAR_MONTH:
         return 4;
     case EI_SPARK_DECIMAL:
         return t->precision > 18 ? 16 : t->precision > 9 ? 8 : t->precision > 4 ? 4 : 2;
@@ -36,7 +37,7 @@ void ei_file_column_init(struct ei_file_column *c, const struct ei_spark_type *t
                                  .scale = t->scale,
                                  .name = t->name,
                                  .name_len = t->name != NULL ? strlen(t->name) : 0,
-                                 .width = width_of(t)};
+                                 .width = ei_file_column_width(t)};
     for (const struct ei_spark_type *child = first; child != NULL; child = child->next)
         c->child_count++;
     c->children = ei_calloc(c->child_count, sizeof *c->children);

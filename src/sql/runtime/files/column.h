@@ -24,6 +24,18 @@ struct ei_file_column {
     struct ei_map by_name; /* of a struct: its fields */
 };
 
+size_t ei_file_column_width(const struct ei_spark_type *t);
+/* Of a column or vector of integers, dates, timestamps, booleans or decimals. */
+static inline __int128 ei_integer_at(const void *data, size_t width, size_t row) {
+    __int128 wide;
+    if (width == 8 || width == 4)
+        return width == 8 ? ((const int64_t *)data)[row] : ((const int32_t *)data)[row];
+    if (width < 4)
+        return width == 2 ? ((const int16_t *)data)[row] : ((const int8_t *)data)[row];
+    memcpy(&wide, (const char *)data + row * sizeof wide, sizeof wide);
+    return wide;
+}
+
 /* The type must outlive the column. */
 void ei_file_column_init(struct ei_file_column *c, const struct ei_spark_type *t);
 void ei_file_column_release(struct ei_file_column *c);
@@ -37,6 +49,12 @@ static inline size_t ei_file_column_add(struct ei_file_column *c) {
     if (c->rows == c->capacity)
         ei_file_column_grow(c);
     return c->rows++;
+}
+
+static inline void ei_file_column_resize(struct ei_file_column *c, size_t rows) {
+    while (c->capacity < rows || c->capacity == 0)
+        ei_file_column_grow(c);
+    c->rows = rows;
 }
 
 static inline void ei_file_column_set_text(struct ei_file_column *c, size_t row, const char *text,

@@ -58,9 +58,8 @@ static bool is_null(const struct ei_spark_type *t, const struct ei_vector *v, ui
     return t->kind == EI_SPARK_NULL || !ei_is_valid(v->validity, row);
 }
 
-/* The text of a value that is not NULL; it lasts until the next call. */
-static const char *text_of(struct ei_file_formatter *f, const struct ei_spark_type *t,
-                           const struct ei_vector *v, uint64_t row, size_t *len) {
+const char *ei_file_format_value(struct ei_file_formatter *f, const struct ei_spark_type *t,
+                                 const struct ei_vector *v, uint64_t row, size_t *len) {
     if (t->kind == EI_SPARK_STRING) {
         const union ei_string *s = (const union ei_string *)v->data + row;
         *len = s->inlined.length;
@@ -141,7 +140,7 @@ static void put_csv(struct ei_file_formatter *f, const struct ei_vector *v, uint
     for (const struct ei_spark_type *t = first; t != NULL;
          v += ei_spark_type_nodes(t), t = t->next) {
         size_t len = 0;
-        const char *text = is_null(t, v, row) ? NULL : text_of(f, t, v, row, &len);
+        const char *text = is_null(t, v, row) ? NULL : ei_file_format_value(f, t, v, row, &len);
         put_field(f->options, text, len, t == first, out);
     }
     if (out->len > begin) /* as in Spark, a single NULL leaves no line */
@@ -152,6 +151,8 @@ void ei_file_format_header(struct ei_file_formatter *f, struct ei_buf *out) {
     const struct ei_file_options *o = f->options;
     if (o->charset == EI_UTF16)
         ei_buf_puts(out, "\xEF\xBB\xBF");
+    if (o->format == EI_FILE_XML)
+        ei_file_format_xml_root(o, true, out);
     if (!o->header)
         return;
     for (const struct ei_spark_type *t = o->schema->child; t != NULL; t = t->next)
@@ -227,8 +228,9 @@ static void put_list(struct ei_file_formatter *f, const struct ei_spark_type *t,
             ei_file_format_json(f, t->child, v + 1, i, out);
             continue;
         }
-        const char *key = t->child->kind == EI_SPARK_STRUCT ? row_text(f, t->child, v + 2, i, &len)
-                                                            : text_of(f, t->child, v + 2, i, &len);
+        const char *key = t->child->kind == EI_SPARK_STRUCT
+                              ? row_text(f, t->child, v + 2, i, &len)
+                              : ei_file_format_value(f, t->child, v + 2, i, &len);
         ei_file_format_json_string(key, len, out);
         ei_buf_putc(out, ':');
         ei_file_format_json(f, t->child->next, v + 2 + ei_spark_type_nodes(t->child), i, out);
@@ -261,7 +263,7 @@ void ei_file_format_json(struct ei_file_formatter *f, const struct ei_spark_type
         put_plain(f, t, v, row, out);
     } else {
         size_t len;
-        const char *text = text_of(f, t, v, row, &len);
+        const char *text = ei_file_format_value(f, t, v, row, &len);
         ei_file_format_json_string(text, len, out);
     }
 }

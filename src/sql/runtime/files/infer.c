@@ -2,6 +2,7 @@
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
 #include "sql/runtime/files/format.h"
+#include "sql/runtime/files/xml.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -10,7 +11,7 @@
 
 #define DEPTH_MAX (EI_SPARK_TYPE_DEPTH_MAX - 1)
 
-static struct ei_guess *new_guess(struct ei_inference *n) {
+struct ei_guess *ei_guess_create(struct ei_inference *n) {
     struct ei_guess *g = ei_arena_calloc(&n->arena, 1, sizeof *g);
     g->kind = EI_SPARK_NULL;
     g->allocated = n->newest;
@@ -18,13 +19,12 @@ static struct ei_guess *new_guess(struct ei_inference *n) {
     return g;
 }
 
-/* NULL: there are too many. */
-static struct ei_guess *add_field(struct ei_inference *n, struct ei_guess *of, const char *name) {
+struct ei_guess *ei_guess_add_field(struct ei_inference *n, struct ei_guess *of, const char *name) {
     if (n->count == EI_INFER_FIELDS_MAX) {
         n->too_large = true;
         return NULL;
     }
-    struct ei_guess *g = new_guess(n);
+    struct ei_guess *g = ei_guess_create(n);
     n->count++;
     g->name = ei_chars_of(ei_arena_strndup(&n->arena, name, strlen(name)));
     *(of->child == NULL ? &of->child : &of->last_child->next) = g;
@@ -36,7 +36,7 @@ static struct ei_guess *add_field(struct ei_inference *n, struct ei_guess *of, c
 void ei_inference_init(struct ei_inference *n, const struct ei_file_options *o,
                        const struct ei_file_clock *clock) {
     *n = (struct ei_inference){.options = o, .clock = clock, .lexer.options = o};
-    n->root = new_guess(n);
+    n->root = ei_guess_create(n);
     n->root->kind = EI_SPARK_STRUCT;
 }
 
@@ -87,8 +87,8 @@ static bool is_time(const struct ei_guess *g) {
     return g->kind == EI_SPARK_DATE || g->kind == EI_SPARK_TIMESTAMP;
 }
 
-static void widen(const struct ei_file_options *o, struct ei_guess *g,
-                  const struct ei_guess *seen) {
+void ei_guess_widen(const struct ei_file_options *o, struct ei_guess *g,
+                    const struct ei_guess *seen) {
     if (seen->kind == EI_SPARK_NULL || (seen->kind == g->kind && g->kind != EI_SPARK_DECIMAL))
         return;
     if (g->kind == EI_SPARK_NULL) {
@@ -165,7 +165,7 @@ void ei_infer_csv(struct ei_inference *n, const struct ei_chars *fields, size_t 
         if (g == NULL) {
             char name[24];
             (void)snprintf(name, sizeof name, "%zu", i);
-            if ((g = add_field(n, n->root, name)) == NULL)
+            if ((g = ei_guess_add_field(n, n->root, name)) == NULL)
                 return;
         }
         if (csv_fits(o, g->kind, fields[i]) || fields[i].len == 0 ||
@@ -173,7 +173,7 @@ void ei_infer_csv(struct ei_inference *n, const struct ei_chars *fields, size_t 
             continue;
         struct ei_guess seen = {0};
         csv_type(n, g->kind, fields[i], &seen);
-        widen(o, g, &seen);
+        ei_guess_widen(o, g, &seen);
     }
 }
 
@@ -250,7 +250,7 @@ static void walk_object(struct walk *w, struct ei_guess *object, unsigned depth)
         if (g == NULL || !ei_chars_equal(g->name, l->text)) {
             const char *name = ei_json_lex_key(l);
             g = ei_map_get(&object->by_name, name);
-            *expected = g = g == NULL && w->apply ? add_field(w->n, object, name) : g;
+            *expected = g = g == NULL && w->apply ? ei_guess_add_field(w->n, object, name) : g;
         }
         enum ei_json_token token = ei_json_lex_value(l);
         if (g == NULL || json_fits(w->n, token, g->kind))
@@ -273,14 +273,14 @@ static void walk_value(struct walk *w, enum ei_json_token token, struct ei_guess
         summary_type(&n->lexer, &seen);
     else if (token < EI_JSON_OBJECT)
         json_type(n, token, &seen);
-    widen(n->options, &after, &seen);
+    ei_guess_widen(n->options, &after, &seen);
     bool changes =
         after.kind != g->kind || after.precision != g->precision || after.scale != g->scale;
     w->changes |= changes;
     if (changes && w->apply)
-        widen(n->options, g, &seen);
+        ei_guess_widen(n->options, g, &seen);
     if (g->kind == EI_SPARK_ARRAY && g->child == NULL)
-        g->child = new_guess(n);
+        g->child = ei_guess_create(n);
     n->too_large |= g->kind >= EI_SPARK_ARRAY && depth >= DEPTH_MAX;
     if (g->kind != seen.kind || token < EI_JSON_OBJECT || depth >= DEPTH_MAX)
         ei_json_lex_skip(&n->lexer, token);
@@ -321,7 +321,7 @@ bool ei_infer_json(struct ei_inference *n, struct ei_chars record) {
 
 void ei_infer_corrupt_column(struct ei_inference *n) {
     struct ei_guess *g = ei_map_get(&n->root->by_name, n->options->corrupt_column);
-    if (g == NULL && (g = add_field(n, n->root, n->options->corrupt_column)) != NULL)
+    if (g == NULL && (g = ei_guess_add_field(n, n->root, n->options->corrupt_column)) != NULL)
         g->kind = EI_SPARK_STRING;
 }
 
@@ -329,11 +329,15 @@ void ei_infer_corrupt_column(struct ei_inference *n) {
 
 void ei_infer_merge(struct ei_inference *n, const char *summary) {
     int64_t features;
+    struct ei_inference own;
+    ei_inference_init(&own, n->options, NULL);
+    struct walk w = {n->options->format == EI_FILE_XML ? &own : n, .summary = true, .apply = true};
     if (ei_parse_long(ei_chars_of(summary), &features))
         n->features = EI_MAX(n->features, features);
-    else
-        (void)walk_record(&(struct walk){.n = n, .summary = true, .apply = true},
-                          ei_chars_of(summary));
+    else if (walk_record(&w, ei_chars_of(summary)) && w.n == &own)
+        ei_infer_xml_merge(n, own.root);
+    n->too_large |= own.too_large;
+    ei_inference_release(&own);
 }
 
 static void put_summary(const struct ei_guess *g, struct ei_buf *out) {

@@ -18,6 +18,7 @@ struct ei_guess {
     struct ei_guess *child, *last_child, *next; /* an array has one child, a struct its fields */
     struct ei_guess *follower;                  /* the field that came behind this one last time */
     struct ei_map by_name;
+    uint64_t visit;             /* XML: the last element that had this field */
     struct ei_guess *allocated; /* the one that was created before */
 };
 
@@ -28,6 +29,7 @@ struct ei_inference {
     struct ei_json_lexer lexer;
     struct ei_guess *root, *newest;
     size_t count;
+    uint64_t visits;
     int64_t features; /* of LIBSVM */
     bool too_large;   /* too many fields, or too deep */
 };
@@ -45,12 +47,18 @@ void ei_infer_merge(struct ei_inference *n, const char *summary);
 
 /* -1 and *e if a limit was exceeded. */
 int ei_infer_summary(const struct ei_inference *n, struct ei_buf *out, struct ei_error *e);
-/* The schema of JSON files. */
+/* The schema of JSON and XML files. */
 struct ei_spark_type ei_infer_json_schema(const struct ei_inference *n, struct ei_arena *a);
 /* The schema of CSV files whose first record has these fields. */
 struct ei_spark_type ei_infer_csv_schema(const struct ei_inference *n, const struct ei_chars *first,
                                          size_t count, struct ei_arena *a);
 
+struct ei_guess *ei_guess_create(struct ei_inference *n);
+/* NULL: there are too many. */
+struct ei_guess *ei_guess_add_field(struct ei_inference *n, struct ei_guess *of, const char *name);
+/* To a flat type that holds both. */
+void ei_guess_widen(const struct ei_file_options *o, struct ei_guess *g,
+                    const struct ei_guess *seen);
 /* Widens a number to hold another one; false if one of them is none. */
 bool ei_guess_widen_number(struct ei_guess *g, const struct ei_guess *other);
 

@@ -2,6 +2,7 @@
 #include "sql/runtime/files/options.h"
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
+#include "sql/runtime/files/avro.h"
 #include "sql/runtime/native/legacy_time.h"
 
 #include <ctype.h>
@@ -9,8 +10,8 @@
 #include <string.h>
 #include <strings.h>
 
-static const char *const FORMATS[] = {"parquet",    "csv",    "json", "text",
-                                      "binaryFile", "libsvm", "avro"};
+static const char *const FORMATS[] = {"parquet", "csv",  "json",       "xml",   "orc",
+                                      "avro",    "text", "binaryFile", "libsvm"};
 
 const char *ei_file_format_name(enum ei_file_format format) {
     return FORMATS[format];
@@ -33,8 +34,9 @@ const char *ei_file_codec_ending(enum ei_file_codec codec) {
 }
 
 bool ei_file_splits_at_lines(const struct ei_file_options *o) {
-    return o->format != EI_FILE_BINARY && !o->multi_line && !o->whole_text &&
-           o->charset < EI_UTF16 && (o->line_end == NULL || strcmp(o->line_end, "\n") == 0);
+    return o->format != EI_FILE_BINARY && o->format != EI_FILE_XML && !o->multi_line &&
+           !o->whole_text && o->charset < EI_UTF16 &&
+           (o->line_end == NULL || strcmp(o->line_end, "\n") == 0);
 }
 
 /* ---- the text ---- */
@@ -238,6 +240,81 @@ static void read_json(struct given *g, struct ei_file_options *o) {
     o->allow_non_numbers = flag_of(g, "allowNonNumericNumbers", true);
 }
 
+static const char *tag_of(struct given *g, const char *key, const char *otherwise) {
+    const char *value = text_of(g, key, otherwise);
+    if (value != NULL && (value[0] == '\0' || strpbrk(value, "<>") != NULL))
+        reject(g, key, value, "a name without angle brackets");
+    return value;
+}
+
+static void read_xml(struct given *g, struct ei_file_options *o) {
+    o->null_value = text_of(g, "nullValue", o->from_sql && !o->writing ? "" : NULL);
+    o->infer_schema = flag_of(g, "inferSchema", true);
+    o->prefer_date = flag_of(g, "preferDate", true) && o->legacy_today == 0;
+    o->prefer_decimal = flag_of(g, "prefersDecimal", false);
+    o->trim_left = flag_of(g, "ignoreSurroundingSpaces", true);
+    o->xml.row_tag = tag_of(g, "rowTag", NULL);
+    o->xml.root_tag = tag_of(g, "rootTag", "ROWS");
+    o->xml.item_tag = tag_of(g, "arrayElementName", "item");
+    o->xml.value_tag = tag_of(g, "valueTag", "_VALUE");
+    o->xml.prefix = text_of(g, "attributePrefix", "_");
+    o->xml.wildcard = text_of(g, "wildcardColName", "xs_any");
+    o->xml.indent = text_of(g, "indent", "    ");
+    o->xml.declaration =
+        text_of(g, "declaration", "version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"");
+    o->xml.exclude_attributes = flag_of(g, "excludeAttribute", false);
+    o->xml.ignore_namespace = flag_of(g, "ignoreNamespace", false);
+    o->xml.validate_names = flag_of(g, "validateName", true);
+    if (strcmp(o->xml.prefix, o->xml.value_tag) == 0 || (o->writing && o->xml.prefix[0] == '\0'))
+        reject(g, "attributePrefix", o->xml.prefix,
+               "other than valueTag, and not empty for writing");
+    if (strpbrk(o->xml.declaration, "<>") != NULL)
+        reject(g, "declaration", o->xml.declaration, "a text without angle brackets");
+    if (o->charset == EI_UTF32 && !o->writing)
+        refuse(g, "encoding", o->encoding, "UTF-8, US-ASCII, ISO-8859-1 or UTF-16");
+}
+
+static int64_t size_of(struct given *g, const char *key, const char *otherwise, int64_t least,
+                       int64_t most) {
+    int64_t value = number_of(g, key, otherwise);
+    if (value < 0)
+        reject(g, key, text_of(g, key, otherwise), "a number that is not negative");
+    return value == 0 ? most : EI_MAX(EI_MIN(value, most), least);
+}
+
+static void read_orc(struct given *g, struct ei_file_options *o) {
+    static const char *const CODECS[] = {"none", "zlib", "snappy",      "lzo",
+                                         "lz4",  "zstd", "uncompressed"};
+    const char *name = text_of(g, "compression", text_of(g, "orc.compress", "zstd"));
+    size_t codec = find_word(CODECS, EI_ARRAY_LEN(CODECS), name);
+    if (o->writing && codec == EI_ARRAY_LEN(CODECS))
+        refuse(g, "compression", name, "none, zlib, snappy, lzo, lz4 or zstd");
+    o->orc.codec = codec <= EI_ORC_ZSTD ? (enum ei_orc_codec)codec : EI_ORC_NONE;
+    o->orc.zone = text_of(g, "orcTimeZone", "UTC");
+    if (strcmp(o->orc.zone, "UTC") != 0 && strchr(o->orc.zone, '/') == NULL)
+        reject(g, "orcTimeZone", o->orc.zone, "UTC or a region such as Europe/Berlin");
+    o->orc.positional = flag_of(g, "orc.force.positional.evolution", false);
+    o->orc.stripe_bytes = size_of(g, "orc.stripe.size", "67108864", 1 << 10, 256 << 20);
+    o->orc.chunk_bytes = size_of(g, "orc.compress.size", "262144", 1 << 8, EI_ORC_CHUNK_MAX / 2);
+    o->orc.stride = size_of(g, "orc.row.index.stride", "10000", 1000, 1 << 20);
+}
+
+static void read_avro(struct given *g, struct ei_file_options *o) {
+    static const char *const CODECS[] = {"deflate", "xz",   "zstandard",    "snappy",
+                                         "bzip2",   "zstd", "uncompressed", "none"};
+    static const char *const LEVELS[] = {"deflateLevel", "xzLevel", "zstandardLevel"};
+    const char *name = text_of(g, "compression", "snappy");
+    size_t i = find_word(CODECS, EI_ARRAY_LEN(CODECS), name);
+    if (o->writing && i == EI_ARRAY_LEN(CODECS))
+        refuse(g, "compression", name, "uncompressed, snappy, deflate, bzip2, xz or zstandard");
+    o->compression = i < 5 ? CODECS[i] : i == 5 ? "zstandard" : "null";
+    o->avro.level = (int)number_of(g, "level", i < 3 ? text_of(g, LEVELS[i], "0") : "0");
+    o->avro.name = text_of(g, "recordName", EI_AVRO_RECORD_NAME);
+    o->avro.space = text_of(g, "recordNamespace", "");
+    if (!ei_avro_is_name(o->avro.name))
+        reject(g, "recordName", o->avro.name, "letters, digits and underscores");
+}
+
 static void read_charset(struct given *g, struct ei_file_options *o) {
     static const char *const NAMES[] = {"UTF-8",    "US-ASCII", "ISO-8859-1", "UTF-16", "UTF-16BE",
                                         "UTF-16LE", "UTF-32",   "utf8",       "ascii",  "latin1"};
@@ -247,7 +324,8 @@ static void read_charset(struct given *g, struct ei_file_options *o) {
     if (i == EI_ARRAY_LEN(NAMES))
         refuse(g, "encoding", o->encoding,
                "UTF-8, US-ASCII, ISO-8859-1, UTF-16, UTF-16BE, UTF-16LE or UTF-32");
-    else if (o->charset >= EI_UTF16 && !o->writing && !o->multi_line && o->line_end == NULL)
+    else if (o->charset >= EI_UTF16 && !o->writing && !o->multi_line && o->line_end == NULL &&
+             o->format != EI_FILE_XML)
         refuse(g, "encoding", o->encoding, "it with multiLine or lineSep");
 }
 
@@ -273,7 +351,10 @@ static void read_codec(struct given *g, struct ei_file_options *o) {
 static void read_records(struct given *g, struct ei_file_options *o) {
     static const char *const MODES[] = {"PERMISSIVE", "DROPMALFORMED", "FAILFAST"};
     /* As in Spark, an unknown mode is the permissive one. */
-    o->mode = (enum ei_file_mode)(find_word(MODES, 3, text_of(g, "mode", MODES[0])) % 3);
+    const char *mode = text_of(g, "mode", MODES[o->from_sql ? EI_FILE_FAIL_FAST : 0]);
+    o->mode = (enum ei_file_mode)(find_word(MODES, 3, mode) % 3);
+    if (o->from_sql && find_word(MODES, 3, mode) == 3)
+        reject(g, "mode", mode, "FAILFAST, PERMISSIVE or DROPMALFORMED");
     o->multi_line = flag_of(g, "multiLine", false);
     o->corrupt_column = text_of(g, "columnNameOfCorruptRecord", "_corrupt_record");
     o->legacy_today = number_of(g, "legacyToday", "0");
@@ -283,10 +364,15 @@ static void read_records(struct given *g, struct ei_file_options *o) {
     o->timestamp_format =
         legacy ? legacy_pattern_of(g, "timestampFormat", "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")
                : pattern_of(g, "timestampFormat", o->writing);
-    o->ntz_format = pattern_of(g, "timestampNTZFormat", o->writing);
+    o->ntz_format =
+        o->from_sql ? o->timestamp_format : pattern_of(g, "timestampNTZFormat", o->writing);
+    if (o->from_sql && o->writing && o->timestamp_format == NULL) { /* Spark drops microseconds */
+        o->timestamp_format = "yyyy-MM-dd'T'HH:mm:ss.SSSSSSXXX";
+        o->ntz_format = "yyyy-MM-dd'T'HH:mm:ss.SSSSSS";
+    }
     o->time_fallback = text_of(g, "enableDateTimeParsingFallback", legacy ? "true" : NULL);
     read_charset(g, o);
-    (o->format == EI_FILE_CSV ? read_csv : read_json)(g, o);
+    (o->format == EI_FILE_CSV ? read_csv : o->format == EI_FILE_XML ? read_xml : read_json)(g, o);
 }
 
 static enum ei_rebase_mode rebase_mode_of(struct given *g, const char *key) {
@@ -300,6 +386,7 @@ static enum ei_rebase_mode rebase_mode_of(struct given *g, const char *key) {
 
 static void read_common(struct given *g, struct ei_file_options *o) {
     o->schema_text = text_of(g, "schema", NULL);
+    o->from_sql = flag_of(g, "fromSql", false);
     o->infer_task = flag_of(g, "inferTask", false);
     o->inferred = text_of(g, "inferred", NULL);
     o->header_line = text_of(g, "headerLine", NULL);
@@ -326,7 +413,7 @@ static void read_common(struct given *g, struct ei_file_options *o) {
     o->line_end = text_of(g, "lineSep", NULL);
     if (o->line_end != NULL && o->line_end[0] == '\0')
         reject(g, "lineSep", "", "at least one character other than NUL");
-    o->merge_schema = flag_of(g, "mergeSchema", false);
+    o->merge_schema = flag_of(g, "mergeSchema", o->from_sql);
     o->whole_text = flag_of(g, "wholetext", false);
     o->avro_schema = text_of(g, "avroSchema", NULL);
     o->features = number_of(g, "numFeatures", "0");
@@ -350,9 +437,11 @@ int ei_file_options_parse(struct ei_arena *a, const char *text, bool writing,
         return ei_fail(e, EI_UNSUPPORTED, "The format \"%.100s\" is not supported for %s", format,
                        writing ? "writing" : "reading");
     read_common(&g, out);
-    if (out->format == EI_FILE_CSV || out->format == EI_FILE_JSON)
+    if (ei_file_has_records(out->format))
         read_records(&g, out);
-    if (writing)
+    if (out->format == EI_FILE_ORC || out->format == EI_FILE_AVRO)
+        (out->format == EI_FILE_ORC ? read_orc : read_avro)(&g, out);
+    else if (writing)
         read_codec(&g, out);
     if (out->schema_text != NULL) {
         struct ei_spark_type *schema = ei_arena_alloc(a, sizeof *schema);

@@ -6,19 +6,26 @@
 
 #include "foundation/base/error.h"
 #include "sql/runtime/types/type.h"
+#include "storage/text/orc/format.h"
 
 enum ei_file_format {
     EI_FILE_PARQUET,
     EI_FILE_CSV,
     EI_FILE_JSON,
-    EI_FILE_TEXT,
+    EI_FILE_XML,
+    EI_FILE_ORC,
+    EI_FILE_AVRO,
+    EI_FILE_TEXT, /* it and those below have fixed columns; those below cannot be written */
     EI_FILE_BINARY,
     EI_FILE_LIBSVM,
-    EI_FILE_AVRO,
     EI_FILE_FORMATS,
 };
 const char *ei_file_format_name(enum ei_file_format format);
 enum ei_file_format ei_file_format_find(const char *name); /* EI_FILE_FORMATS: unknown */
+/* Text with typed values, which functions such as from_json() read too. */
+static inline bool ei_file_has_records(enum ei_file_format format) {
+    return format >= EI_FILE_CSV && format <= EI_FILE_XML;
+}
 
 enum ei_file_mode { EI_FILE_PERMISSIVE, EI_FILE_DROP_MALFORMED, EI_FILE_FAIL_FAST };
 enum ei_rebase_mode { EI_REBASE_CORRECTED, EI_REBASE_LEGACY, EI_REBASE_EXCEPTION };
@@ -54,9 +61,10 @@ struct ei_file_options {
     const char *partition_by;           /* of a table: see ei_file_names_add */
     const char *path;                   /* of a table */
     const char *columns;                /* the names of those that are written, likewise */
-    const char *spark_schema;           /* JSON for the footer of Parquet files, or NULL */
+    const char *spark_schema;           /* as JSON, where DuckDB's types say less; or NULL */
     bool footer_schema;                 /* see EI_FOOTER_COLUMN */
     bool replaces_model;                /* OVERWRITE may remove directories */
+    bool from_sql;                      /* Eider's own SQL reads or writes: see sql_options.h */
     bool of_table;                      /* a path that does not exist has no files */
     bool success_file;                  /* _SUCCESS is written */
     bool one_task;                      /* writes all rows */
@@ -89,6 +97,23 @@ struct ei_file_options {
     bool primitives_as_string, prefer_decimal, infer_timestamp, drop_null_fields, omit_nulls;
     bool allow_comments, allow_bare_names, allow_single_quotes, allow_leading_zeros;
     bool allow_any_escape, allow_controls, allow_non_numbers;
+
+    /* XML also has null_value, trim_left, infer_schema, prefer_date and prefer_decimal. */
+    struct {
+        const char *row_tag; /* NULL: the children of the root are read */
+        const char *prefix, *value_tag, *wildcard, *root_tag, *item_tag, *declaration, *indent;
+        bool exclude_attributes, ignore_namespace, validate_names;
+    } xml;
+    struct {
+        const char *zone; /* stands for that of Spark's JVM */
+        bool positional;
+        enum ei_orc_codec codec;
+        int64_t stripe_bytes, chunk_bytes, stride;
+    } orc;
+    struct {
+        const char *name, *space;
+        int level;
+    } avro;
 };
 
 void ei_file_options_add(struct ei_buf *text, const char *key, const char *value);
@@ -97,6 +122,10 @@ int ei_file_options_parse(struct ei_arena *a, const char *text, bool writing,
                           struct ei_file_options *out, struct ei_error *e);
 /* Can a task begin to read behind any "\n"? Otherwise each file is read as one text. */
 bool ei_file_splits_at_lines(const struct ei_file_options *o);
+/* The time zone of the values inside the files. */
+static inline const char *ei_file_value_zone(const struct ei_file_options *o) {
+    return o->format == EI_FILE_ORC ? o->orc.zone : o->zone;
+}
 const char *ei_file_codec_ending(enum ei_file_codec codec); /* ".gz" */
 
 /* A list of names as one text. ei_file_names_next returns NULL at its end. */

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+#define XML_PIECE_BYTES (32u << 10)
 #define SHOWN_BYTES_MAX 200 /* of a record, in a message */
 
 enum { BINARY_PATH, BINARY_TIME, BINARY_LENGTH, BINARY_CONTENT };
@@ -65,6 +66,8 @@ void ei_file_reader_init(struct ei_file_reader *r, const struct ei_file_options 
         choose_columns(r, columns, count);
     if (o->format == EI_FILE_CSV)
         ei_csv_splitter_init(&r->csv, o, &r->texts);
+    if (o->format == EI_FILE_XML)
+        r->xml = ei_xml_parser_create(o);
     ei_inference_init(&r->inference, o, clock);
     r->json = (struct ei_json_rows){
         .lexer.options = o, .clock = clock, .arena = &r->texts, .ignored = r->corrupt};
@@ -73,6 +76,7 @@ void ei_file_reader_init(struct ei_file_reader *r, const struct ei_file_options 
 void ei_file_reader_release(struct ei_file_reader *r) {
     ei_file_column_release(&r->rows);
     ei_inference_release(&r->inference);
+    ei_xml_parser_destroy(r->xml);
     ei_csv_splitter_release(&r->csv);
     ei_buf_release(&r->json.lexer.unescaped);
     ei_buf_release(&r->decoded);
@@ -85,6 +89,8 @@ void ei_file_reader_release(struct ei_file_reader *r) {
 void ei_file_reader_begin(struct ei_file_reader *r, const struct ei_file_part *part) {
     const struct ei_file_options *o = r->options;
     r->part = *part;
+    if (r->xml != NULL)
+        ei_xml_parser_begin(r->xml);
     r->at_first = part->at_start;
     r->before_header = part->at_start && o->header && r->purpose != EI_READ_HEAD &&
                        (r->purpose == EI_READ_ROWS || o->multi_line);
@@ -115,6 +121,7 @@ static bool is_one_record(const struct ei_file_options *o) {
 void ei_file_reader_feed(struct ei_file_reader *r, const char *data, size_t len) {
     const struct ei_file_options *o = r->options;
     bool as_it_is = o->format == EI_FILE_BINARY || len == 0 ||
+                    (r->xml != NULL && ei_xml_decodes(o)) ||
                     (o->charset < EI_UTF16 && ei_text_is_ascii(data, len)) ||
                     (o->charset == EI_UTF8 && ei_utf8_valid(data, len));
     if (!as_it_is) {
@@ -283,6 +290,52 @@ static int read_json(struct ei_file_reader *r, struct ei_chars record, struct ei
     return valid ? 0 : malformed(r, first, record, e);
 }
 
+struct xml_reading {
+    struct ei_file_reader *reader;
+    struct ei_error *e;
+    int rc;
+};
+
+static struct ei_chars keep_xml(struct ei_file_reader *r, struct ei_chars text) {
+    struct ei_buf decoded = {0};
+    enum ei_charset charset = text.len < 2 || !ei_xml_decodes(r->options) ? EI_UTF8
+                              : text.data[0] == '\0'                      ? EI_UTF16BE
+                              : text.data[1] == '\0'                      ? EI_UTF16LE
+                                                                          : EI_UTF8;
+    ei_charset_decode(charset, text.data, text.len, &decoded);
+    text = (struct ei_chars){
+        ei_arena_strndup(&r->texts, decoded.len > 0 ? decoded.data : "", decoded.len), decoded.len};
+    ei_buf_release(&decoded);
+    return ei_chars_trim(text);
+}
+
+static bool take_xml(void *arg, const struct ei_xml_record *record) {
+    struct xml_reading *x = arg;
+    struct ei_file_reader *r = x->reader;
+    const struct ei_xml_rows rows = {r->options, r->clock, &r->texts, r->corrupt};
+    size_t first = r->rows.rows;
+    if (r->purpose == EI_READ_TYPES && record->root != NULL) {
+        ei_infer_xml(&r->inference, record->root);
+        return true;
+    }
+    if (r->purpose == EI_READ_ROWS && ei_xml_rows_add(&rows, record->root, &r->rows))
+        return true;
+    if ((x->rc = malformed(r, first, keep_xml(r, record->text), x->e)) != 0)
+        (void)ei_wrap(x->e, "line %llu: %s", (unsigned long long)record->line,
+                      record->problem != NULL ? record->problem : "a value does not fit its type");
+    return x->rc == 0;
+}
+
+static int read_xml(struct ei_file_reader *r, struct ei_error *e) {
+    const struct ei_chars piece = {r->at,
+                                   EI_MIN((size_t)(r->end - r->at), (size_t)XML_PIECE_BYTES)};
+    struct xml_reading x = {r, e};
+    r->at += piece.len;
+    if (ei_xml_parser_feed(r->xml, piece, take_xml, &x, e) != 0)
+        return ei_wrap_as(e, EI_CONDITION_FILE, "cannot read %s", r->part.path);
+    return x.rc;
+}
+
 /* The column at this place of the schema, NULL if it is not wanted. */
 static struct ei_file_column *column_at(struct ei_file_reader *r, size_t place) {
     for (size_t i = 0; i < r->rows.child_count; i++)
@@ -410,11 +463,15 @@ int ei_file_reader_next(struct ei_file_reader *r, size_t wanted, struct ei_error
         rc = read_record(r, (struct ei_chars){r->at, (size_t)(r->end - r->at)}, e);
         r->at = r->end;
     }
+    if (r->xml != NULL && r->has_text && r->at == r->end)
+        rc = read_xml(r, e);
     r->has_text = false;
     while (rc == 0 && r->at < r->end && r->rows.rows < wanted) {
         if (records++ % wanted == 0 && r->rows.rows == 0)
             ei_arena_release(&r->texts);
-        rc = o->format == EI_FILE_CSV ? read_csv(r, e) : read_record(r, next_line(r), e);
+        rc = r->xml != NULL             ? read_xml(r, e)
+             : o->format == EI_FILE_CSV ? read_csv(r, e)
+                                        : read_record(r, next_line(r), e);
     }
     return rc != 0 ? -1 : r->rows.rows > 0;
 }

@@ -20,12 +20,12 @@ int ei_record_reader_init(struct ei_record_reader *r, struct ei_chars options, s
     *r = (struct ei_record_reader){0};
     if (ei_file_options_parse(&r->arena, ei_arena_strndup(&r->arena, options.data, options.len),
                               false, &r->options, e) != 0 ||
-        (r->options.format != EI_FILE_CSV && r->options.format != EI_FILE_JSON))
+        !ei_file_has_records(r->options.format))
         return ei_fail_as(e, EI_INVALID, EI_CONDITION_ILLEGAL, "The options are not valid");
     bool csv = r->options.format == EI_FILE_CSV;
     r->type = ei_spark_schema_read(&r->arena, ei_arena_strndup(&r->arena, type.data, type.len));
     if (r->type.child == NULL || !is_readable(&r->type, csv ? 1 : -1) ||
-        (csv && r->type.kind != EI_SPARK_STRUCT))
+        (r->options.format != EI_FILE_JSON && r->type.kind != EI_SPARK_STRUCT))
         return ei_fail_as(e, EI_INVALID, EI_CONDITION_ILLEGAL, "The schema is not valid");
     ei_file_column_init(&r->values, &r->type);
     for (size_t i = 0; r->type.kind == EI_SPARK_STRUCT && i < r->values.child_count; i++) {
@@ -35,6 +35,8 @@ int ei_record_reader_init(struct ei_record_reader *r, struct ei_chars options, s
     }
     r->json = (struct ei_json_rows){
         .lexer.options = &r->options, .clock = clock, .arena = &r->texts, .ignored = r->corrupt};
+    if (r->options.format == EI_FILE_XML)
+        r->xml = ei_xml_parser_create(&r->options);
     if (csv)
         ei_csv_splitter_init(&r->csv, &r->options, &r->texts);
     return 0;
@@ -43,6 +45,7 @@ int ei_record_reader_init(struct ei_record_reader *r, struct ei_chars options, s
 void ei_record_reader_release(struct ei_record_reader *r) {
     ei_file_column_release(&r->values);
     ei_buf_release(&r->json.lexer.unescaped);
+    ei_xml_parser_destroy(r->xml);
     ei_csv_splitter_release(&r->csv);
     ei_arena_release(&r->texts);
     ei_arena_release(&r->arena);
@@ -64,8 +67,10 @@ static bool add_csv(struct ei_record_reader *r, struct ei_chars text) {
 }
 
 int ei_record_reader_add(struct ei_record_reader *r, struct ei_chars text, struct ei_error *e) {
-    if (r->options.format == EI_FILE_CSV ? add_csv(r, text)
-                                         : ei_json_value_add(&r->json, text, &r->values))
+    const struct ei_xml_rows xml = {&r->options, r->json.clock, &r->texts, r->corrupt};
+    if (r->xml != NULL ? ei_xml_rows_add(&xml, ei_xml_parse_text(r->xml, text), &r->values)
+        : r->options.format == EI_FILE_CSV ? add_csv(r, text)
+                                           : ei_json_value_add(&r->json, text, &r->values))
         return 0;
     if (r->options.mode == EI_FILE_FAIL_FAST)
         return ei_fail_as(e, EI_INVALID, EI_CONDITION_JSON,

@@ -1,9 +1,10 @@
-/* from_json() and from_csv(): each text becomes one value of a column. */
+/* from_json(), from_csv() and from_xml(): each text becomes one value of a column. */
 #ifndef EIDER_SPARK_FILES_RECORDS_H
 #define EIDER_SPARK_FILES_RECORDS_H
 
 #include "sql/runtime/files/csv.h"
 #include "sql/runtime/files/json_rows.h"
+#include "sql/runtime/files/xml.h"
 
 struct ei_record_reader {
     struct ei_arena arena, texts;
@@ -13,6 +14,7 @@ struct ei_record_reader {
     struct ei_file_column *corrupt;
     struct ei_json_rows json;
     struct ei_csv_splitter csv;
+    struct ei_xml_parser *xml;
 };
 
 /* options: as for ei_file_options_parse; type: as for ei_spark_schema_read. The clock must be set

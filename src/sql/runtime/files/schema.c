@@ -2,6 +2,7 @@
 #include "foundation/base/condition.h"
 #include "foundation/base/map.h"
 #include "foundation/base/mem.h"
+#include "sql/runtime/files/avro.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -46,16 +47,24 @@ struct ei_spark_type ei_schema_of_format(struct ei_arena *a, enum ei_file_format
 /* ---- checks ---- */
 
 static bool can_hold(const struct ei_file_options *o, const struct ei_spark_type *t) {
-    bool json = o->format == EI_FILE_JSON;
+    bool json = o->format == EI_FILE_JSON, xml = o->format == EI_FILE_XML;
+    bool orc = o->format == EI_FILE_ORC, avro = o->format == EI_FILE_AVRO;
     if (o->format == EI_FILE_PARQUET)
         return t->kind != EI_SPARK_UNKNOWN;
     if (t->kind == EI_SPARK_DECIMAL && (t->precision < 1 || t->precision > 38))
         return false;
-    if (t->kind == EI_SPARK_MAP && !o->writing && t->child->kind != EI_SPARK_STRING)
+    if (t->kind == EI_SPARK_MAP && t->child->kind != EI_SPARK_STRING &&
+        (avro || (!o->writing && !orc)))
         return false;
     for (const struct ei_spark_type *c = t->child; c != NULL; c = c->next)
-        if (!json || !can_hold(o, c))
+        if (o->format == EI_FILE_CSV || !can_hold(o, c))
             return false;
+    if ((orc || avro || xml) &&
+        (t->kind == EI_SPARK_CALENDAR || t->kind == EI_SPARK_VARIANT ||
+         (t->kind == EI_SPARK_STRUCT && t->child == NULL) || (xml && ei_type_is_interval(t))))
+        return false;
+    if (orc)
+        return t->kind > EI_SPARK_NULL;
     if (o->format == EI_FILE_TEXT)
         return t->kind == EI_SPARK_STRING;
     if (t->kind == EI_SPARK_NULL || t->kind == EI_SPARK_TIME || t->kind == EI_SPARK_VARIANT)
@@ -76,6 +85,13 @@ static const char *repeated_name(const struct ei_spark_type *t) {
         free(lower);
     }
     ei_map_release(&seen);
+    return found;
+}
+
+static const char *no_avro_name(const struct ei_spark_type *t) {
+    const char *found = NULL;
+    for (t = t->child; t != NULL && found == NULL; t = t->next)
+        found = t->name != NULL && !ei_avro_is_name(t->name) ? t->name : no_avro_name(t);
     return found;
 }
 
@@ -106,7 +122,13 @@ int ei_schema_check(struct ei_arena *a, const struct ei_file_options *o,
                           "The column `%s` already exists. Choose another "
                           "name or rename the existing column.",
                           twice);
-    if (o->format > EI_FILE_JSON)
+    const char *odd = o->format == EI_FILE_AVRO && o->writing ? no_avro_name(schema) : NULL;
+    if (odd != NULL)
+        return ei_fail_as(
+            e, EI_INVALID, EI_CONDITION_FILE_TYPE,
+            "Avro cannot have the field `%s`: give it a name of letters, digits and underscores",
+            odd);
+    if (o->format >= EI_FILE_TEXT)
         return check_fixed(a, o->format, schema, e);
     for (const struct ei_spark_type *t = schema->child; t != NULL; t = t->next) {
         bool corrupt = !o->writing && o->corrupt_column != NULL && t->name != NULL &&
@@ -147,6 +169,59 @@ static bool widens(const struct ei_spark_type *from, const struct ei_spark_type 
     return from->kind == to->kind || from->kind == EI_SPARK_NULL ||
            (integer && to->kind > from->kind && to->kind <= EI_SPARK_LONG) ||
            (from->kind == EI_SPARK_DATE && to->kind == EI_SPARK_TIMESTAMP_NTZ);
+}
+
+static struct ei_spark_type *deep_copy(struct ei_arena *a, const struct ei_spark_type *t) {
+    struct ei_spark_type *out = copy_of(a, t);
+    const struct ei_spark_type **link = &out->child;
+    out->name = t->name != NULL ? ei_arena_strndup(a, t->name, strlen(t->name)) : NULL;
+    for (t = t->child; t != NULL; t = t->next) {
+        struct ei_spark_type *child = deep_copy(a, t);
+        *link = child;
+        link = &child->next;
+    }
+    return out;
+}
+
+static int merge_members(struct ei_arena *a, struct ei_spark_type *t,
+                         const struct ei_spark_type *other, bool widen, struct ei_error *e) {
+    const struct ei_spark_type before = *t, **link = &t->child, *next = other->child;
+    bool named = t->kind == EI_SPARK_STRUCT;
+    for (const struct ei_spark_type *m = before.child; m != NULL; m = m->next) {
+        struct ei_spark_type *own = copy_of(a, m);
+        const struct ei_spark_type *same = named ? ei_schema_field(other, m->name) : next;
+        next = next != NULL ? next->next : NULL;
+        *link = own;
+        link = &own->next;
+        if (same != NULL && ei_schema_merge(a, own, same, widen, e) != 0)
+            return named ? ei_wrap(e, "`%s`", m->name) : -1;
+    }
+    for (const struct ei_spark_type *m = other->child; named && m != NULL; m = m->next)
+        if (ei_schema_field(&before, m->name) == NULL) {
+            struct ei_spark_type *added = deep_copy(a, m);
+            *link = added;
+            link = &added->next;
+        }
+    return 0;
+}
+
+int ei_schema_merge(struct ei_arena *a, struct ei_spark_type *t, const struct ei_spark_type *other,
+                    bool widen, struct ei_error *e) {
+    if (ei_type_same(t, other))
+        return 0;
+    if (t->kind == other->kind && ei_type_is_nested(t))
+        return merge_members(a, t, other, widen, e);
+    widen |= t->kind == EI_SPARK_DECIMAL && other->kind == t->kind && t->scale == other->scale;
+    if (!widen || (!widens(t, other) && !widens(other, t)))
+        return ei_fail_as(e, EI_INVALID, EI_CONDITION_FILE_TYPE,
+                          "its type %s cannot be merged with %s in the files before it",
+                          ei_type_name(a, other), ei_type_name(a, t));
+    if (widens(t, other)) {
+        t->kind = other->kind;
+        t->precision = other->precision;
+        t->scale = other->scale;
+    }
+    return 0;
 }
 
 struct conversion {

@@ -24,6 +24,9 @@ struct ei_spark_type ei_schema_of_format(struct ei_arena *a, enum ei_file_format
 /* Can the format be read or written, as the options say, with these columns? */
 int ei_schema_check(struct ei_arena *a, const struct ei_file_options *o,
                     const struct ei_spark_type *schema, struct ei_error *e);
+/* Adds the fields of another file, by name. widen: numbers get a type that holds both. */
+int ei_schema_merge(struct ei_arena *a, struct ei_spark_type *t, const struct ei_spark_type *other,
+                    bool widen, struct ei_error *e);
 
 /* ---- Parquet; types are DuckDB's texts ---- */
 

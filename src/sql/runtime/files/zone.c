@@ -217,3 +217,10 @@ int64_t ei_zone_local(const struct ei_zone *z, int64_t utc_micros) {
 int64_t ei_zone_instant(const struct ei_zone *z, int64_t local_micros) {
     return add_seconds(local_micros, -ei_zone_local_offset(z, ei_floor_div(local_micros, 1000000)));
 }
+
+int32_t ei_zone_legacy_offset(const struct ei_zone *z, int64_t utc_seconds) {
+    if (utc_seconds >= EI_STANDARD_TIME_SECONDS)
+        return ei_zone_offset(z, utc_seconds);
+    return EI_MIN(ei_zone_offset(z, ei_days_of(2100, 1, 1) * 86400),
+                  ei_zone_offset(z, ei_days_of(2100, 7, 1) * 86400));
+}

@@ -24,6 +24,8 @@ bool ei_zone_parse(const char *data, size_t len, struct ei_zone *out);
 void ei_zone_release(struct ei_zone *z);
 
 int32_t ei_zone_offset(const struct ei_zone *z, int64_t utc_seconds);
+/* That of java.util.TimeZone, which has the zone's latest standard offset before 1900. */
+int32_t ei_zone_legacy_offset(const struct ei_zone *z, int64_t utc_seconds);
 /* As in Java, a time that is skipped or repeated has the offset from before the change. */
 int32_t ei_zone_local_offset(const struct ei_zone *z, int64_t local_seconds);
 

@@ -5,6 +5,8 @@
 #include <stdint.h>
 
 #define EI_DAY_MICROS 86400000000LL
+#define EI_GREGORIAN_DAYS (-141427)                 /* 1582-10-15 */
+#define EI_STANDARD_TIME_SECONDS (-25567 * 86400LL) /* 1900-01-01 */
 
 struct ei_date {
     int64_t year, month, day; /* month and day from 1 */
@@ -34,6 +36,15 @@ static inline int64_t ei_days_of(int64_t year, int64_t month, int64_t day) {
 
 static inline int64_t ei_month_days(int64_t year, int64_t month) {
     return ei_days_of(year + month / 12, month % 12 + 1, 1) - ei_days_of(year, month, 1);
+}
+
+/* The Gregorian day with the same year, month and day. A February 29 that it lacks is March 1. */
+static inline int64_t ei_days_from_julian(int64_t days) {
+    if (days >= EI_GREGORIAN_DAYS)
+        return days;
+    days += 719470; /* from 0000-03-01 in the Julian calendar */
+    int64_t year = ei_floor_div(4 * days + 3, 1461);
+    return ei_days_of(year, 3, 1) + days - ei_floor_div(1461 * year, 4);
 }
 
 #endif

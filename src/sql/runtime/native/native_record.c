@@ -1,4 +1,4 @@
-/* to_json() and to_csv(), by the writers of files. */
+/* to_json(), to_csv() and to_xml(), by the writers of files. */
 #include "foundation/base/mem.h"
 #include "sql/runtime/files/format.h"
 #include "sql/runtime/native/native.h"
@@ -27,7 +27,7 @@ static struct records *create(const struct ei_native_value *options, struct ei_n
     out->destroy = destroy;
     if (ei_file_options_parse(&r->arena, ei_arena_strndup(&r->arena, options->text, options->len),
                               true, &r->options, &error) == 0 &&
-        (r->options.format == EI_FILE_CSV || r->options.format == EI_FILE_JSON))
+        ei_file_has_records(r->options.format))
         return r;
     (void)ei_native_fail(e, "[INVALID_PARAMETER_VALUE] The options are not valid");
     return NULL;
@@ -40,7 +40,7 @@ static int write_record(const struct ei_native_value *args, size_t count,
     if (r == NULL)
         return -1;
     const struct ei_native_value *v = &args[count - 1];
-    if (count != 4 || (r->options.format == EI_FILE_CSV && v->type->kind != EI_SPARK_STRUCT))
+    if (count != 4 || (r->options.format != EI_FILE_JSON && v->type->kind != EI_SPARK_STRUCT))
         return ei_native_fail(e, "[INVALID_PARAMETER_VALUE] One struct is expected");
     r->options.schema = v->type;
     r->options.line_end = "";
@@ -48,9 +48,13 @@ static int write_record(const struct ei_native_value *args, size_t count,
     r->formatter.zone = args[1].clock->zone;
     if (r->options.format == EI_FILE_CSV)
         ei_file_format_row(&r->formatter, v->vector + 1, v->row, &out->text);
+    else if (r->options.format == EI_FILE_XML)
+        ei_file_format_xml(&r->formatter, v->vector, v->row, false, &out->text);
     else
         ei_file_format_json(&r->formatter, v->type, v->vector, v->row, &out->text);
-    return 0;
+    return r->formatter.error.code == EI_OK
+               ? 0
+               : ei_native_fail(e, "[INVALID_PARAMETER_VALUE] %.300s", r->formatter.error.text);
 }
 
 const struct ei_native EI_NATIVES_RECORD[] = {

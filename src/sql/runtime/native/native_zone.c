@@ -92,18 +92,6 @@ static int shift_time(const struct ei_native_value *args, size_t count,
 
 /* ---- the hybrid calendar of Spark 2 and Hive ---- */
 
-#define GREGORIAN_DAYS (-141427)                      /* 1582-10-15 */
-#define STANDARD_TIME_MICROS (-25567 * EI_DAY_MICROS) /* 1900-01-01 */
-
-/* The Gregorian day with the same year, month and day. A February 29 that it lacks is March 1. */
-static int64_t from_julian(int64_t days) {
-    if (days >= GREGORIAN_DAYS)
-        return days;
-    days += 719470; /* from 0000-03-01 in the Julian calendar */
-    int64_t year = ei_floor_div(4 * days + 3, 1461);
-    return ei_days_of(year, 3, 1) + days - ei_floor_div(1461 * year, 4);
-}
-
 static int ambiguous(struct ei_native_error *e) {
     return ei_native_fail(
         e, "[FAILED_READ_FILE.NO_HINT] A Parquet file has a date before 1582-10-15 or a timestamp "
@@ -114,8 +102,8 @@ static int ambiguous(struct ei_native_error *e) {
 /* rebase_date(date, fail instead) */
 static int rebase_date(const struct ei_native_value *args, size_t count,
                        struct ei_native_result *out, struct ei_native_error *e) {
-    out->whole = from_julian(args[0].whole);
-    return args[1].whole != 0 && args[0].whole < GREGORIAN_DAYS ? ambiguous(e) : 0;
+    out->whole = ei_days_from_julian(args[0].whole);
+    return args[1].whole != 0 && args[0].whole < EI_GREGORIAN_DAYS ? ambiguous(e) : 0;
 }
 
 /* rebase_micros(microseconds, fail instead, the writer's zone). For times before 1900,
@@ -124,12 +112,11 @@ static int rebase_micros(const struct ei_native_value *args, size_t count,
                          struct ei_native_result *out, struct ei_native_error *e) {
     const struct ei_zone *z = &args[2].clock->zone;
     out->whole = args[0].whole;
-    if (out->whole >= STANDARD_TIME_MICROS || !fits(out->whole))
+    if (out->whole >= EI_STANDARD_TIME_SECONDS * SECOND || !fits(out->whole))
         return 0;
-    int32_t standard = EI_MIN(ei_zone_offset(z, ei_days_of(2100, 1, 1) * 86400),
-                              ei_zone_offset(z, ei_days_of(2100, 7, 1) * 86400));
+    int32_t standard = ei_zone_legacy_offset(z, ei_floor_div(out->whole, SECOND));
     int64_t local = out->whole + standard * SECOND, day = ei_floor_div(local, EI_DAY_MICROS);
-    out->whole = ei_zone_instant(z, local + (from_julian(day) - day) * EI_DAY_MICROS);
+    out->whole = ei_zone_instant(z, local + (ei_days_from_julian(day) - day) * EI_DAY_MICROS);
     return args[1].whole != 0 ? ambiguous(e) : 0;
 }
 

@@ -5,6 +5,7 @@
 #include "foundation/base/bytes.h"
 #include "foundation/base/hash.h"
 #include "foundation/base/mem.h"
+#include "storage/text/snappy.h"
 
 #include <bzlib.h>
 #include <lzma.h>
@@ -12,43 +13,11 @@
 #include <zstd.h>
 
 #define BLOCK_BYTES (64u << 10)
-#define SNAPPY_HASH_BITS 12
 
 struct ei_avro_packer {
     const char *name;
     void (*pack)(const struct ei_buf *in, int level, struct ei_buf *out);
 };
-
-static void snappy_literal(const uint8_t *from, size_t len, struct ei_buf *out) {
-    if (len == 0)
-        return;
-    size_t extra = len <= 60 ? 0 : len <= 256 ? 1 : len <= 65536 ? 2 : 4;
-    ei_buf_putc(out, (char)((extra == 0 ? len - 1 : 59 + extra) << 2));
-    ei_put_int(out, len - 1, extra);
-    ei_buf_append(out, from, len);
-}
-
-void ei_snappy_encode(const uint8_t *in, size_t len, struct ei_buf *out) {
-    uint32_t last[1 << SNAPPY_HASH_BITS] = {0};
-    size_t done = 0;
-    ei_avro_put_varint(out, len);
-    for (size_t at = 1; at + 4 <= len;) {
-        uint32_t word = ei_load32(in + at);
-        uint32_t *slot = &last[word * 0x1e35a7bdu >> (32 - SNAPPY_HASH_BITS)];
-        size_t from = *slot, same = 4;
-        *slot = (uint32_t)at;
-        if (at - from > UINT16_MAX || ei_load32(in + from) != word) {
-            at += 1 + (at - done) / 32; /* hurry through what does not compress */
-            continue;
-        }
-        while (same < 64 && at + same < len && in[from + same] == in[at + same])
-            same++;
-        snappy_literal(in + done, at - done, out);
-        ei_put_int(out, (at - from) << 8 | (same - 1) << 2 | 2, 3);
-        done = at += same;
-    }
-    snappy_literal(in + done, len - done, out);
-}
 
 static void pack_snappy(const struct ei_buf *in, int level, struct ei_buf *out) {
     const uint8_t *data = (const uint8_t *)in->data;

@@ -24,7 +24,4 @@ void ei_avro_writer_end_record(struct ei_avro_writer *w);
 void ei_avro_writer_flush(struct ei_avro_writer *w); /* after this, `file` is complete */
 void ei_avro_writer_release(struct ei_avro_writer *w);
 
-/* Appends Snappy's raw format. */
-void ei_snappy_encode(const uint8_t *in, size_t len, struct ei_buf *out);
-
 #endif

@@ -84,16 +84,6 @@ __attribute__((target("avx2"))) static bool all_below_avx2(const uint32_t *value
 }
 #endif
 
-enum ei_kernel_level ei_kernel_best(void) {
-#if defined(__x86_64__)
-    if (__builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl"))
-        return EI_KERNEL_AVX512;
-    if (__builtin_cpu_supports("avx2"))
-        return EI_KERNEL_AVX2;
-#endif
-    return EI_KERNEL_SCALAR;
-}
-
 static void unpack(enum ei_kernel_level level, const uint8_t *in, unsigned bits, uint32_t *out,
                    size_t count) {
 #if defined(__x86_64__)

@@ -31,6 +31,10 @@ bool ei_spark_is_partition(const struct ei_spark_call *c, const char *name) {
 }
 
 int ei_spark_no_files(const struct ei_spark_call *c, struct ei_error *e) {
+    if (c->options.from_sql)
+        return ei_fail_as(e, EI_INVALID, EI_CONDITION_NO_SCHEMA,
+                          "the files have no columns: %sgive the option columns",
+                          c->options.format == EI_FILE_XML ? "check the option row_tag, or " : "");
     return ei_fail_as(e, EI_INVALID, EI_CONDITION_NO_SCHEMA,
                       "Unable to infer schema for %s, since the paths hold no "
                       "data files. It must be specified manually.",
@@ -66,9 +70,28 @@ static void drop_strays(Eider__V1__Split *split, const char *key) {
             ei_slice_remove(split, i);
 }
 
+void ei_spark_set_schema(struct ei_facts *f, struct ei_spark_call *c,
+                         const struct ei_spark_type *schema) {
+    ei_file_options_add(&c->text, "schema",
+                        schema->child != NULL ? ei_spark_type_text(&c->arena, schema) : "");
+    ei_input_add_option(f->out->input, "options", c->text.data);
+    for (const struct ei_spark_type *t = schema->child; !c->options.infer_task && t != NULL;
+         t = t->next)
+        ei_facts_add_column(f, t->name, ei_spark_type_text(&c->arena, t));
+}
+
 int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei_error *e) {
     Eider__V1__TableInput *in = f->out->input;
     struct ei_buf keys = {0};
+    bool hive = f->source->find_files == NULL, filename = false;
+    size_t own = in->n_columns;
+    if (ei_facts_flag(f, "hive_partitioning", &hive, e) != 0 ||
+        ei_facts_flag(f, FILE_NAME, &filename, e) != 0)
+        return -1;
+    if (hive)
+        ei_facts_add_path_columns(f);
+    for (; own < in->n_columns; own++)
+        ei_file_names_add(&keys, in->columns[own]->name);
     for (const struct ei_spark_type *t = c->partitions.child; t != NULL; t = t->next) {
         add_partition(f, c, t);
         ei_file_names_add(&keys, t->name);
@@ -78,6 +101,8 @@ int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei
         ei_input_add_option(in, ZONE, c->options.zone);
         in->traits &= ~(uint32_t)EI_INPUT_TYPED; /* their values are texts */
         in->traits |= EI_INPUT_PLANS_SPLITS;
+    }
+    if (c->partitions.child != NULL) {
         drop_strays(f->out->whole, c->partitions.child->name);
         for (size_t i = 0; i < f->out->split_count; i++)
             drop_strays(f->out->splits[i], c->partitions.child->name);
@@ -87,7 +112,7 @@ int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei
         in->traits &= ~(uint32_t)(EI_INPUT_CACHEABLE | EI_INPUT_REREADABLE);
     if (in->n_columns == 0)
         ei_facts_add_column(f, EI_NO_COLUMNS, "BOOLEAN");
-    if (ei_facts_option(f, FILE_NAME) == NULL)
+    if (!filename)
         return 0;
     if (find_column(in, FILE_NAME) != NULL)
         return ei_fail(e, EI_INVALID, "%s has a column " FILE_NAME " of its own", f->out->label);
@@ -159,8 +184,9 @@ bool ei_spark_put_constant(const struct ei_duck_table *t, const Eider__V1__FileS
     bool of_name =
         strcmp(column->name, FILE_NAME) == 0 && ei_input_option(t->in, FILE_NAME) != NULL;
     bool of_key = is_key(t->in, column->name);
-    bool constant = of_name || of_key || strcmp(column->name, EI_NO_COLUMNS) == 0;
-    const char *value = of_name  ? ei_unshelved(slice->path)
+    bool constant = of_name || of_key || strcmp(column->name, EI_NO_COLUMNS) == 0 ||
+                    strncmp(column->name, EI_FOOTER_COLUMN, strlen(EI_FOOTER_COLUMN)) == 0;
+    const char *value = of_name  ? ei_unshelved(slice->path + t->in->path_cut)
                         : of_key ? ei_layout_value(&arena, slice->path, column->name)
                                  : NULL;
     if (constant && !put_instant(t, value, column->type, sql)) {

@@ -2,16 +2,24 @@
  *
  *   read_spark_parquet(paths, options = '...')   parquet.c
  *   read_spark_avro(paths, options = '...')      avro.c
+ *   read_spark_orc(paths, options = '...')       orc.c
  *   read_spark_files(paths, options = '...')     records.c, for all other formats
  *
  * with the options of sql/runtime/files/options.h. The rules are in that folder; this one lists
- * directories and moves bytes. */
+ * directories and moves bytes. read_orc and read_xml of Eider's SQL run the same code, but find
+ * their files and partitions as read_parquet does. */
 #ifndef EIDER_SOURCE_SPARK_INTERNAL_H
 #define EIDER_SOURCE_SPARK_INTERNAL_H
 
 #include "storage/source/facts.h"
 #include "storage/source/scan.h"
 #include "sql/runtime/files/layout.h"
+#include "sql/runtime/files/reader.h"
+#include "sql/runtime/files/sql_options.h"
+
+#define EI_PARAMETER(name, key) ", \"" name "\" := NULL"
+
+struct ei_predicate;
 
 /* ---- listing.c: in the gateway ---- */
 
@@ -34,6 +42,10 @@ int ei_spark_find_files(struct ei_facts *f, const struct ei_rows *patterns, stru
 /* The call, with the partition columns of f's files. */
 int ei_spark_describe_begin(struct ei_facts *f, struct ei_spark_call *c, struct ei_error *e);
 bool ei_spark_is_partition(const struct ei_spark_call *c, const char *name);
+/* Gives the table its options, and the columns of the files unless their types are being inferred.
+ */
+void ei_spark_set_schema(struct ei_facts *f, struct ei_spark_call *c,
+                         const struct ei_spark_type *schema);
 /* Adds the partition columns and "filename" to the columns of the files, which f has by now. */
 int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei_error *e);
 int ei_spark_no_files(const struct ei_spark_call *c, struct ei_error *e);
@@ -58,8 +70,18 @@ int ei_spark_drop_corrupt(struct ei_facts *f,
 /* Ends each slice before its first row group that cannot be decoded. */
 int ei_spark_cut_corrupt_parquet(struct ei_duck_table *t, struct ei_error *e);
 
+/* ---- orc.c: the slices of a branch, into the columns that a reader has chosen ---- */
+
+struct ei_orc_slices *ei_orc_slices_create(struct ei_duck_table *branch, struct ei_file_reader *r,
+                                           const struct ei_predicate *filter);
+int ei_orc_slices_next(struct ei_orc_slices *s, struct ei_error *e); /* as ei_file_reader_next */
+void ei_orc_slices_destroy(struct ei_orc_slices *s);                 /* NULL-safe */
+
 /* ---- scan.c ---- */
 
+/* Reads all of the split here and now, and appends the summary of its types. */
+int ei_spark_infer(const struct ei_spark_call *c, const Eider__V1__Split *split,
+                   struct ei_buf *summary, struct ei_error *e);
 int ei_spark_scan_open(struct ei_duck_table *t, struct ei_error *e);
 void ei_spark_scan_close(struct ei_duck_table *t);
 

@@ -11,14 +11,35 @@
 
 #include <stdlib.h>
 
-int ei_spark_call_init(const struct ei_facts *f, struct ei_spark_call *out, struct ei_error *e) {
+static int take_sql_options(const struct ei_facts *f, struct ei_buf *out, struct ei_error *e) {
+    enum ei_file_format format = ei_file_format_find(f->source->name);
+    int rc = 0;
+    ei_sql_options_begin(out, format);
+    for (size_t i = 0; rc == 0 && i < f->call->argument_count; i++) {
+        const char *name = f->call->arguments[i].name;
+        char *value = NULL;
+        if (name != NULL && strcasecmp(name, "filename") != 0 &&
+            strcasecmp(name, "hive_partitioning") != 0 &&
+            (rc = ei_facts_text_option(f, name, &value, e)) == 0)
+            rc = ei_sql_options_add(out, format, false, name, value, e);
+        free(value);
+    }
+    return rc;
+}
+
+static int take_spark_options(const struct ei_facts *f, struct ei_buf *out, struct ei_error *e) {
     static const char *const KNOWN[] = {"options", "filename", NULL};
     const char *sql = ei_facts_option(f, "options");
     char *text = sql != NULL && *sql == '\'' ? ei_sql_string(&sql) : NULL;
-    *out = (struct ei_spark_call){0};
-    ei_buf_puts(&out->text, text != NULL ? text : "format=parquet");
+    ei_buf_puts(out, text != NULL ? text : "format=parquet");
     free(text);
-    if (ei_facts_only_options(f, KNOWN, e) != 0 ||
+    return ei_facts_only_options(f, KNOWN, e);
+}
+
+int ei_spark_call_init(const struct ei_facts *f, struct ei_spark_call *out, struct ei_error *e) {
+    *out = (struct ei_spark_call){0};
+    if ((f->source->find_files != NULL ? take_spark_options : take_sql_options)(f, &out->text, e) !=
+            0 ||
         ei_file_options_parse(&out->arena, out->text.data, false, &out->options, e) != 0)
         return -1;
     return ei_zones_clock(out->options.zone, &out->clock, e);

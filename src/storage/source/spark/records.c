@@ -1,5 +1,5 @@
-/* CSV, JSON, text, LIBSVM and binary files in the gateway: their columns and splits. It reads no
- * more than the head of one CSV file. Types that follow from all values are found by a query of
+/* CSV, JSON, XML, text, LIBSVM and binary files in the gateway: their columns and splits. It reads
+ * no more than the head of one CSV file. Types that follow from all values are found by a query of
  * their own, with the option inferTask, whose merged result the real one gets as `inferred`. */
 #include "storage/source/spark/internal.h"
 
@@ -102,7 +102,7 @@ static int find_schema(struct ei_facts *f, struct ei_spark_call *c, struct ei_sp
     }
     if (o->schema != NULL)
         *out = ei_schema_without(&c->arena, o->schema, &c->partitions);
-    else if (o->format > EI_FILE_JSON)
+    else if (o->format >= EI_FILE_TEXT)
         *out = ei_schema_of_format(&c->arena, o->format);
     else if (f->file_count == 0)
         rc = ei_spark_no_files(c, e);
@@ -110,6 +110,10 @@ static int find_schema(struct ei_facts *f, struct ei_spark_call *c, struct ei_sp
         rc = csv_schema(f, c, &types, out, e);
     else
         *out = ei_infer_json_schema(&types, &c->arena);
+    if (rc == 0 && types.too_large)
+        rc = ei_infer_summary(&types, NULL, e);
+    if (rc == 0 && o->from_sql && out->child == NULL)
+        rc = ei_spark_no_files(c, e);
     ei_inference_release(&types);
     return rc == 0 ? ei_schema_check(&c->arena, o, out, e) : -1;
 }
@@ -166,27 +170,24 @@ static int check_codecs(const struct ei_facts *f, struct ei_error *e) {
 static int describe(struct ei_facts *f, struct ei_spark_call *c, struct ei_error *e) {
     const struct ei_file_options *o = &c->options;
     struct ei_spark_type schema = {0};
-    if (o->format == EI_FILE_PARQUET || o->format == EI_FILE_AVRO)
-        return ei_fail(e, EI_INVALID, "read_spark_files does not read Parquet or Avro");
+    if (o->format == EI_FILE_PARQUET || o->format == EI_FILE_ORC || o->format == EI_FILE_AVRO)
+        return ei_fail(e, EI_INVALID, "read_spark_files does not read Parquet, ORC or Avro");
     if ((o->format != EI_FILE_BINARY && check_codecs(f, e) != 0) ||
         find_schema(f, c, &schema, e) != 0 || plan_files(f, o, e) != 0)
         return -1;
     if (f->out->split_count == 0)
         f->out->whole_reason = ei_strdup("it has no files");
-    ei_file_options_add(&c->text, "schema",
-                        schema.child != NULL ? ei_spark_type_text(&c->arena, &schema) : "");
-    ei_input_add_option(f->out->input, "options", c->text.data);
+    ei_spark_set_schema(f, c, &schema);
     if (o->infer_task) {
         add_summary_column(f);
         f->out->rows = f->out->split_count;
         return 0;
     }
     /* Otherwise the columns that are read decide which records are malformed. */
-    if (o->mode == EI_FILE_PERMISSIVE && o->enforce_schema == (o->format == EI_FILE_CSV) &&
+    if (o->mode == EI_FILE_PERMISSIVE && o->format != EI_FILE_XML &&
+        o->enforce_schema == (o->format == EI_FILE_CSV) &&
         (o->corrupt_column == NULL || ei_schema_field(&schema, o->corrupt_column) == NULL))
         f->out->input->traits |= EI_INPUT_CACHEABLE | EI_INPUT_TYPED | EI_INPUT_REREADABLE;
-    for (const struct ei_spark_type *t = schema.child; t != NULL; t = t->next)
-        ei_facts_add_column(f, t->name, ei_spark_type_text(&c->arena, t));
     return ei_spark_describe_end(f, c, e);
 }
 
@@ -196,6 +197,38 @@ static int describe_records(struct ei_facts *f, struct ei_error *e) {
     ei_spark_call_release(&c);
     return rc;
 }
+
+/* XML cannot be cut, so a sample of it is of no use: one task describes large files (survey.h). */
+static int describe_xml(struct ei_facts *f, struct ei_error *e) {
+    struct ei_spark_call c;
+    struct ei_buf summary = {0};
+    if (f->sample != NULL)
+        return 0;
+    int rc = ei_spark_describe_begin(f, &c, e);
+    if (rc == 0 && c.options.schema == NULL)
+        rc = ei_spark_infer(&c, f->out->whole, &summary, e);
+    c.options.inferred = summary.data;
+    if (rc == 0)
+        rc = describe(f, &c, e);
+    ei_buf_release(&summary);
+    ei_spark_call_release(&c);
+    return rc;
+}
+
+const struct ei_source ei_source_xml = {
+    .name = "xml",
+    .functions = (const char *const[]){"read_xml", NULL},
+    .extensions = (const char *const[]){".xml", NULL},
+    .parameters = ", filename := NULL, hive_partitioning := NULL" EI_XML_READ_OPTIONS(EI_PARAMETER),
+    .input = EI_SOURCE_TEXT,
+    .heads_only = true,
+    .describe = describe_xml,
+    .plan_splits = ei_spark_prune,
+    .sampling = &(const struct ei_source_sampling){0},
+    .open = ei_spark_scan_open,
+    .close = ei_spark_scan_close,
+    .identity = ei_slices_identity,
+};
 
 const struct ei_source ei_source_spark_files = {
     .name = "spark_files",

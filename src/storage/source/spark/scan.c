@@ -1,11 +1,12 @@
-/* CSV, JSON, text, LIBSVM and binary files in a task: from slices, through
- * sql/runtime/files/reader.h, into DuckDB's vectors. */
+/* All formats but Parquet and Avro in a task: from slices, through sql/runtime/files/reader.h or
+ * orc.c, into DuckDB's vectors. */
 #include "storage/source/spark/internal.h"
 
 #include "foundation/base/mem.h"
 #include "sql/duck/file_columns.h"
 #include "sql/duck/zones.h"
 #include "foundation/model/shelf.h"
+#include "storage/schema/codec.h"
 #include "storage/source/text_blocks.h"
 #include "sql/runtime/files/reader.h"
 
@@ -32,6 +33,7 @@ struct scan {
     struct ei_scan_column *columns;
     size_t column_count;
     struct branch *branches;
+    struct ei_predicate filter;
 };
 
 struct reading {
@@ -45,7 +47,8 @@ struct reading {
     struct ei_text_blocks *blocks;
     struct ei_mapped map; /* of a whole file, or */
     struct ei_buf text;   /* its decompressed text */
-    bool summarized;
+    struct ei_orc_slices *orc;
+    bool summarized, needs_end;
 };
 
 /* ---- bytes ---- */
@@ -108,24 +111,32 @@ static int open_slice(struct reading *r, Eider__V1__FileSlice *const *slice, str
         feed(r, "", 0);
         return 0;
     }
-    if (!ei_file_splits_at_lines(o) && !compressed)
+    r->needs_end = o->format == EI_FILE_XML;
+    bool in_blocks = ei_file_splits_at_lines(o) || r->needs_end;
+    if (!in_blocks && !compressed)
         return feed_mapped(r, s, e);
     r->blocks = ei_text_blocks_create(slice, 1);
     ei_text_blocks_tolerate(r->blocks, o->ignore_corrupt);
-    return ei_file_splits_at_lines(o) ? 0 : feed_decompressed(r, s, e);
+    if (o->format == EI_FILE_XML)
+        ei_text_blocks_end_with(r->blocks, '>');
+    return in_blocks ? 0 : feed_decompressed(r, s, e);
 }
 
 /* 1: the reader has rows; 0: all slices are read. */
 static int read_rows(struct reading *r, struct ei_error *e) {
     const Eider__V1__Split *split = &r->branch->split;
     struct ei_text_block block;
+    if (r->orc != NULL)
+        return ei_orc_slices_next(r->orc, e);
     for (;;) {
         int got = ei_file_reader_next(&r->reader, duckdb_vector_size(), e);
         if (got != 0)
             return got;
         got = r->blocks != NULL ? ei_text_blocks_next(r->blocks, &block, e) : 0;
-        if (got > 0)
-            feed(r, block.data, block.len);
+        bool ends = got == 0 && r->needs_end && !ei_text_blocks_damaged(r->blocks);
+        r->needs_end &= got > 0;
+        if (got > 0 || ends)
+            feed(r, ends ? "" : block.data, ends ? 0 : block.len);
         else if (got < 0 || close_slice(r, e) != 0)
             return -1;
         else if (r->slice == split->n_slices)
@@ -163,6 +174,9 @@ static void *begin(struct ei_duck_table *t, const size_t *columns, size_t count,
     ei_file_reader_init(&r->reader, &r->scan->options, &r->scan->clock,
                         r->scan->options.infer_task ? EI_READ_TYPES : EI_READ_ROWS, places, wanted);
     free(places);
+    if (r->scan->options.format == EI_FILE_ORC)
+        r->orc = ei_orc_slices_create(
+            t, &r->reader, r->scan->filter.op != EI_PREDICATE_UNKNOWN ? &r->scan->filter : NULL);
     return r;
 }
 
@@ -183,8 +197,8 @@ static int next(void *reading, duckdb_data_chunk chunk, struct ei_error *e) {
         if (r->columns[i] == 0)
             memset(duckdb_vector_get_data(v), 0, count);
         else if (ei_duck_put_file_column(c++, r->sent, count, v) != 0)
-            return ei_fail(e, EI_OUT_OF_MEMORY, "no memory for the arrays of %s",
-                           r->reader.part.path);
+            return ei_fail(e, EI_OUT_OF_MEMORY, "no memory for the values of %s",
+                           ei_unshelved(r->branch->split.slices[0]->path));
     }
     r->sent += count;
     atomic_fetch_add_explicit(&r->branch->table.parent->rows, count, memory_order_relaxed);
@@ -194,12 +208,25 @@ static int next(void *reading, duckdb_data_chunk chunk, struct ei_error *e) {
 static void end(void *reading) {
     struct reading *r = reading;
     (void)close_slice(r, &(struct ei_error){0});
+    ei_orc_slices_destroy(r->orc);
     ei_file_reader_release(&r->reader);
     ei_buf_release(&r->text);
     free(r);
 }
 
 static const struct ei_scan_reader READER = {.begin = begin, .next = next, .end = end};
+
+int ei_spark_infer(const struct ei_spark_call *c, const Eider__V1__Split *split,
+                   struct ei_buf *summary, struct ei_error *e) {
+    struct scan s = {.options = c->options, .clock = c->clock};
+    struct ei_duck_table table = {.state = &s};
+    struct branch b = {.table.parent = &table, .split = *split};
+    s.options.infer_task = true;
+    struct reading *r = begin(&b.table, NULL, 0, true);
+    int rc = read_rows(r, e) == 0 ? ei_infer_summary(&r->reader.inference, summary, e) : -1;
+    end(r);
+    return rc;
+}
 
 /* ---- the view ---- */
 
@@ -217,6 +244,17 @@ static void list_columns(const struct ei_duck_table *t, struct scan *s) {
             (struct ei_scan_column){c->name, ei_spark_type_text(&s->arena, c)};
 }
 
+static uint64_t estimate_rows(const struct ei_duck_table *t) {
+    uint64_t rows = 0;
+    if (!ei_input_is(t->in, EI_INPUT_COLUMNAR))
+        return ei_table_bytes(t) / ROW_BYTES;
+    for (size_t i = 0; i < t->split->n_slices; i++) {
+        const Eider__V1__FileSlice *s = t->split->slices[i];
+        rows += s->end > 0 ? s->end - s->begin : s->rows;
+    }
+    return rows;
+}
+
 static int open_branch(struct ei_duck_table *t, size_t first, size_t last, struct ei_error *e) {
     struct scan *s = t->state;
     struct branch *b = ei_arena_calloc(&s->arena, 1, sizeof *b);
@@ -229,8 +267,8 @@ static int open_branch(struct ei_duck_table *t, size_t first, size_t last, struc
     b->next = s->branches;
     s->branches = b;
     (void)pthread_mutex_init(&b->table.lock, NULL);
-    if (ei_scan_open(&b->table, &READER, s->columns, s->column_count,
-                     ei_table_bytes(&b->table) / ROW_BYTES, e) != 0)
+    if (ei_scan_open(&b->table, &READER, s->columns, s->column_count, estimate_rows(&b->table),
+                     e) != 0)
         return -1;
     ei_buf_puts(&t->sql, first > 0 ? " UNION ALL SELECT " : "SELECT ");
     for (size_t i = 0; i < t->in->n_columns; i++) {
@@ -250,11 +288,15 @@ int ei_spark_scan_open(struct ei_duck_table *t, struct ei_error *e) {
     const char *options = ei_input_option(t->in, "options");
     if (ei_file_options_parse(&s->arena, options != NULL ? options : "", false, &s->options, e) !=
             0 ||
-        ei_zones_clock(s->options.zone, &s->clock, e) != 0)
+        ei_zones_clock(ei_file_value_zone(&s->options), &s->clock, e) != 0)
         return -1;
     if (s->options.schema == NULL)
         return ei_fail(e, EI_INVALID, "the table %s has no schema", t->in->name);
     list_columns(t, s);
+    const ProtobufCBinaryData *filter = t->split->parts;
+    if (t->split->n_parts > 0 && filter->len > 0)
+        s->filter = ei_predicate_decode(&s->arena,
+                                        (struct ei_pb){filter->data, filter->data + filter->len});
     for (size_t first = 0, last; first < t->split->n_slices; first = last) {
         last = ei_spark_branch_end(t, first);
         if (open_branch(t, first, last, e) != 0)

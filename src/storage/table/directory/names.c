@@ -26,8 +26,9 @@ char *ei_write_parent(const char *path) {
 
 /* Tables by their ending; what may as well be notes, settings or a backup by its whole name. */
 static bool is_data_file(const char *name) {
-    static const char *const TABLES[] = {".parquet", ".csv", ".tsv", ".jsonl", ".ndjson"};
-    static const char *const OTHERS[] = {".json", ".gz", ".zst", ".txt"};
+    static const char *const TABLES[] = {".parquet", ".orc",   ".avro",  ".csv",
+                                         ".tsv",     ".jsonl", ".ndjson"};
+    static const char *const OTHERS[] = {".json", ".gz", ".zst", ".txt", ".xml"};
     bool written = strncmp(name, "part-", 5) == 0 || strncmp(name, "data_", 5) == 0;
     for (size_t i = 0; i < EI_ARRAY_LEN(TABLES); i++)
         if (ei_file_ends_with(name, TABLES[i]))

@@ -1,10 +1,11 @@
 /* Snappy. Columns compress into elements of a few bytes, and a decoder that finds each element from
  * the one before spends its time waiting. With AVX-512 all elements of 64 input bytes are found at
  * once, and what is left for each is one load and one store. */
-#include "storage/source/parquet/kernels.h"
+#include "storage/text/snappy.h"
 
 #include "foundation/base/bytes.h"
 #include "foundation/base/mem.h"
+#include "storage/text/avro/encode.h"
 #include "storage/text/thrift.h"
 
 #if defined(__x86_64__)
@@ -254,4 +255,49 @@ bool ei_snappy_decode(enum ei_kernel_level level, const uint8_t *in, size_t in_l
         decode_usual(&d);
     }
     return d.done == out_len;
+}
+
+enum ei_kernel_level ei_kernel_best(void) {
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl"))
+        return EI_KERNEL_AVX512;
+    if (__builtin_cpu_supports("avx2"))
+        return EI_KERNEL_AVX2;
+#endif
+    return EI_KERNEL_SCALAR;
+}
+
+/* ---- encoding ---- */
+
+#define SNAPPY_HASH_BITS 12
+
+static void snappy_literal(const uint8_t *from, size_t len, struct ei_buf *out) {
+    if (len == 0)
+        return;
+    size_t extra = len <= 60 ? 0 : len <= 256 ? 1 : len <= 65536 ? 2 : 4;
+    ei_buf_putc(out, (char)((extra == 0 ? len - 1 : 59 + extra) << 2));
+    ei_put_int(out, len - 1, extra);
+    ei_buf_append(out, from, len);
+}
+
+void ei_snappy_encode(const uint8_t *in, size_t len, struct ei_buf *out) {
+    uint32_t last[1 << SNAPPY_HASH_BITS] = {0};
+    size_t done = 0;
+    ei_avro_put_varint(out, len);
+    for (size_t at = 1; at + 4 <= len;) {
+        uint32_t word = ei_load32(in + at);
+        uint32_t *slot = &last[word * 0x1e35a7bdu >> (32 - SNAPPY_HASH_BITS)];
+        size_t from = *slot, same = 4;
+        *slot = (uint32_t)at;
+        if (at - from > UINT16_MAX || ei_load32(in + from) != word) {
+            at += 1 + (at - done) / 32; /* hurry through what does not compress */
+            continue;
+        }
+        while (same < 64 && at + same < len && in[from + same] == in[at + same])
+            same++;
+        snappy_literal(in + done, at - done, out);
+        ei_put_int(out, (at - from) << 8 | (same - 1) << 2 | 2, 3);
+        done = at += same;
+    }
+    snappy_literal(in + done, len - done, out);
 }
