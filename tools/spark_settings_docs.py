@@ -9,8 +9,9 @@ from typing import Iterable, Iterator
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TABLES = ROOT / "src" / "spark" / "settings"
 TARGET = ROOT / "docs" / "reference" / "spark-settings.md"
-SETTING = re.compile(r'^ +(HONOURED|ONE_OF|HARMLESS|ONLY)\((SQL )?"([^"]+)",'
+SETTING = re.compile(r'^ +(HONOURED|ONE_OF|HARMLESS|ONLY)\((SQL |DELTA )?"([^"]+)",'
                      r'\s*(?:NULL|"([^"]*)")(?:,\s*"([^"]*)")?\)', re.M)
+PREFIXES = {"": "", "SQL ": "spark.sql.", "DELTA ": "spark.databricks.delta."}
 FIELD = re.compile(r'(HONOURED|NESTED|HARMLESS|REFUSED|ONLY)\(\d+,\s*(\w+)(?:,\s*"?([\w.]+)"?)?\)')
 OPTION = re.compile(r'^ +(HONOURED|HARMLESS|ONLY)\("([^"]+)", ([A-Z |]+), (\w+)(?:, "([^"]*)")?\)', re.M)
 RULE = re.compile(r'^ +(?:HARMLESS\(|AFFECTS\((\w+), )"([^"]+)"(?:, "([^"]*)")?\)', re.M)
@@ -29,7 +30,8 @@ spark.conf.set("spark.sql.shuffle.partitions", 64)            # harmless: accept
 spark.conf.set("spark.sql.legacy.interval.enabled", "true")   # refused: it can only be false
 ```
 
-A `spark.sql.*` setting that is not on this page is refused. Other settings, such as `spark.executor.memory` or a
+A `spark.sql.*` or `spark.databricks.delta.*` setting that is not on this page is refused. `spark.sql.extensions` may
+name those of Delta Lake and Iceberg. Other settings, such as `spark.executor.memory` or a
 program's own, are stored and can be read back. `spark.eider.*` is reserved for Eider.
 In names, `*` stands for any text.
 
@@ -62,7 +64,7 @@ def code(names: Iterable[str]) -> str:
 
 
 def settings() -> Iterator[str]:
-    rows = [(kind, "spark.sql." * bool(prefix) + name, initial, others)
+    rows = [(kind, PREFIXES[prefix] + name, initial, others)
             for kind, prefix, name, initial, others in SETTING.findall((TABLES / "settings.c").read_text("utf-8"))]
     yield "## Honoured settings\n\n| Setting | Default | Other values |\n| --- | --- | --- |"
     for kind, name, initial, others in rows:

@@ -11,7 +11,8 @@ from typing import Any
 
 # module of PySpark -> module of ours whose patch() follows it
 _PATCHES = {"pyspark": "sql.session", "pyspark.sql.connect.session": "sql.bridge", "pyspark.ml": "ml.client",
-            "pyspark.streaming.context": "streaming.context", "pyspark.mllib.evaluation": "ml.metrics"}
+            "pyspark.streaming.context": "streaming.context", "pyspark.mllib.evaluation": "ml.metrics",
+            "delta.tables": "sql.delta_tables", "delta.connect.tables": "sql.delta_tables"}
 
 
 def _patch(name: str) -> None:

@@ -40,7 +40,9 @@ _FLAGS = {
 }
 # What these JARs and Maven artifacts do is built in.
 _BUILT_IN = re.compile(r"(mysql-connector(-java|-j)?|mariadb-java-client|postgresql|spark-sql-kafka-0-10|kafka-clients"
-                       r"|spark-token-provider-kafka-0-10|commons-pool2|spark-avro|graphframes(-[a-z]+\d?)*)"
+                       r"|spark-token-provider-kafka-0-10|commons-pool2|spark-avro|graphframes(-[a-z]+\d?)*"
+                       r"|delta-(spark|core|storage)|iceberg-(spark-runtime|aws-bundle)|unitycatalog-spark|hadoop-aws"
+                       r"|aws-java-sdk-bundle|spark-xml)"
                        r"([-_]\d.*|\.jar)?")
 _NO_JAVA = "Eider runs Python programs and has no JVM"
 _REFUSED = {

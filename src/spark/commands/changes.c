@@ -10,6 +10,7 @@
 struct change {
     struct ei_compiler *c;
     struct ei_object *table;
+    const struct ei_rel *frame;                  /* the command's `target` */
     const struct ei_rel *target, *source, *both; /* resolved */
     struct ei_attributes columns;                /* of both */
     struct ei_strings names;                     /* their SQL */
@@ -38,6 +39,17 @@ static struct ei_statement *add_statement(struct change *x, enum ei_statement_ki
                : ei_deed_add_for(x->c, deed, kind, x->table);
 }
 
+/* The table under the aliases and plan ids of a DataFrame, so that df.column finds it. */
+static const struct ei_rel *as_frame(struct ei_compiler *c, const struct ei_rel *frame,
+                                     const struct ei_rel *table) {
+    if (frame->input == NULL)
+        return table;
+    struct ei_rel *copy = ei_rel_copy(c, frame);
+    copy->input = as_frame(c, frame->input, table);
+    copy->source = (struct ei_pb){0}; /* never its cache */
+    return copy;
+}
+
 static int begin(struct change *x, enum ei_statement_kind kind, const char *alias,
                  struct ei_spark_deed *deed) {
     if (x->table == NULL)
@@ -48,6 +60,8 @@ static int begin(struct change *x, enum ei_statement_kind kind, const char *alia
                          "has a location of its own.",
                          ei_statement_words(kind), ei_object_title(x->c, x->table));
     x->target = ei_read_object(x->c, x->table);
+    if (x->target != NULL && x->frame != NULL)
+        x->target = ei_analyze(x->c, as_frame(x->c, x->frame, x->target));
     if (x->target != NULL && alias != NULL)
         x->target = ei_analyze(x->c, ei_rel_alias(x->c, x->target, alias, (struct ei_strings){0}));
     if (x->target == NULL)
@@ -189,7 +203,7 @@ static int put_values(struct change *x, const struct ei_rel *input, struct ei_as
 
 int ei_update(struct ei_compiler *c, const struct ei_spark_command *command,
               struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_written_table(c, command->name, "UPDATE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "UPDATE"), command->target};
     if (begin(&x, EI_STATEMENT_UPDATE, command->alias, deed) != 0)
         return -1;
     struct ei_when_clause *w = add_clause(&x, EI_DML_ONLY_TARGET, EI_DML_WRITE);
@@ -208,7 +222,7 @@ static int delete_rows(struct change *x, const char *alias, const struct ei_expr
 
 int ei_delete(struct ei_compiler *c, const struct ei_spark_command *command,
               struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_written_table(c, command->name, "DELETE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "DELETE"), command->target};
     return delete_rows(&x, command->alias, command->value, deed);
 }
 
@@ -293,7 +307,7 @@ static int evolve(struct change *x, const struct ei_spark_command *command) {
 
 int ei_merge_into(struct ei_compiler *c, const struct ei_spark_command *command,
                   struct ei_spark_deed *deed) {
-    struct change x = {c, ei_need_written_table(c, command->name, "MERGE")};
+    struct change x = {c, ei_need_written_table(c, command->name, "MERGE"), command->target};
     if (x.table != NULL && (command->value == NULL || command->clauses.count == 0))
         return EI_REJECT(c, "NO_MERGE_ACTION_SPECIFIED",
                          "MERGE needs a condition and a WHEN clause.");

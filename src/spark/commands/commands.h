@@ -180,6 +180,10 @@ const char *ei_property_value(const struct ei_compiler *c,
                               const struct ei_option *property); /* with secrets hidden */
 struct ei_options ei_sorted_options(struct ei_compiler *c, struct ei_options options);
 
+/* ---- run.c ---- */
+
+const char *ei_string_sql(struct ei_compiler *c, const char *text); /* a literal of Spark SQL */
+
 /* ---- the commands: those that change something fill the deed, the others return rows ---- */
 
 typedef int ei_action_command(struct ei_compiler *c, const struct ei_spark_command *command,

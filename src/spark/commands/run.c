@@ -3,6 +3,7 @@
 #include "spark/commands/remote.h"
 
 #include "foundation/base/map.h"
+#include "spark/delta/delta.h"
 #include "spark/emit/emit.h"
 
 #include <strings.h>
@@ -32,7 +33,7 @@ static int use(struct ei_compiler *c, const struct ei_spark_command *command,
 }
 
 /* In hexadecimal digits, so that none of its characters means anything to the parser. */
-static const char *string_sql(struct ei_compiler *c, const char *text) {
+const char *ei_string_sql(struct ei_compiler *c, const char *text) {
     struct ei_buf hex = {0};
     for (; *text != '\0'; text++)
         ei_buf_printf(&hex, "%02X", (unsigned char)*text);
@@ -54,8 +55,8 @@ static int set(struct ei_compiler *c, const struct ei_spark_command *command,
     deed->setting = after_prefix(command->key, HIVE_VARIABLE);
     deed->value = command->text;
     if (command->text != NULL)
-        deed->rows = ei_format(c, "SELECT %s AS key, %s AS value", string_sql(c, command->key),
-                               string_sql(c, command->text));
+        deed->rows = ei_format(c, "SELECT %s AS key, %s AS value", ei_string_sql(c, command->key),
+                               ei_string_sql(c, command->text));
     return 0;
 }
 
@@ -172,6 +173,8 @@ static const struct {
     [EI_COMMAND_RENAME_TABLE] = {ei_rename_table},
     [EI_COMMAND_ALTER_TABLE] = {ei_alter_table},
     [EI_COMMAND_ALTER_DATABASE] = {ei_alter_database},
+    [EI_COMMAND_CLONE] = {ei_delta_clone_table},
+    [EI_COMMAND_CONVERT] = {ei_delta_convert_table},
     [EI_COMMAND_USE] = {use},
     [EI_COMMAND_SET] = {set, show_settings},
     [EI_COMMAND_RESET] = {set},
@@ -184,6 +187,7 @@ static const struct {
     [EI_COMMAND_ANALYZE] = {analyze},
     [EI_COMMAND_EXPLAIN] = {NULL, explain},
     [EI_COMMAND_DESCRIBE_TABLE] = {NULL, ei_describe_table},
+    [EI_COMMAND_DESCRIBE_DELTA] = {NULL, ei_delta_describe},
     [EI_COMMAND_DESCRIBE_QUERY] = {NULL, ei_describe_query},
     [EI_COMMAND_DESCRIBE_DATABASE] = {NULL, ei_describe_database},
     [EI_COMMAND_DESCRIBE_FUNCTION] = {NULL, ei_describe_function},

@@ -9,10 +9,18 @@ static int add_assignment(struct ei_compiler *c, struct ei_pb m, struct ei_assig
     const struct ei_expr *value =
         key != NULL ? ei_decode_expression(c, ei_pb_message(m, PB_ENTRY_VALUE)) : NULL;
     if (value != NULL && key->kind != EI_EXPR_NAME)
-        value = ei_unsupported(c, "mergeInto() can only assign to columns and their fields");
+        value = ei_unsupported(c, "Only columns and their fields can be assigned to");
     if (value == NULL)
         return -1;
     EI_APPEND(c, out, ((struct ei_assignment){key->ref.parts, value}));
+    return 0;
+}
+
+int ei_decode_assignments(struct ei_compiler *c, struct ei_pb m, uint32_t field,
+                          struct ei_assignments *out) {
+    for (struct ei_pb_field f; ei_pb_next(&m, &f);)
+        if (f.number == field && add_assignment(c, f.body, out) != 0)
+            return -1;
     return 0;
 }
 
@@ -24,10 +32,7 @@ static int decode_action(struct ei_compiler *c, struct ei_pb m, struct ei_merge_
     if (ei_pb_find(m, PB_ACTION_CONDITION, &f) &&
         (out->condition = ei_decode_expression(c, f.body)) == NULL)
         return -1;
-    while (ei_pb_next(&m, &f))
-        if (f.number == PB_ACTION_ASSIGNMENTS && add_assignment(c, f.body, &out->assignments) != 0)
-            return -1;
-    return 0;
+    return ei_decode_assignments(c, m, PB_ACTION_ASSIGNMENTS, &out->assignments);
 }
 
 const struct ei_rel *ei_decode_merge(struct ei_compiler *c, struct ei_pb m,

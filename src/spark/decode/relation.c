@@ -1,6 +1,7 @@
 /* The message Relation. Each decoder fills the union of a node that has its kind and its input. */
 #include "foundation/base/mem.h"
 #include "spark/decode/decode.h"
+#include "spark/delta/delta.h"
 #include "spark/tree/literal.h"
 #include "spark/tree/seams.h"
 #include "spark/udf/udf.h"
@@ -612,6 +613,10 @@ static int with_state(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel)
                : -1;
 }
 
+static int extension(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel) {
+    return ei_is_delta_message(c, m) ? become(rel, ei_decode_delta(c, m)) : ml(c, m, rel);
+}
+
 /* ---- the table ---- */
 
 static const struct decoder {
@@ -675,7 +680,7 @@ static const struct decoder {
     {PB_RELATION_SAMPLE_BY, EI_REL_STAT, true, sample_by},
     {PB_RELATION_CATALOG, EI_REL_SAME, false, catalog},
     {PB_RELATION_ML_RELATION, EI_REL_ML, false, ml},
-    {PB_RELATION_EXTENSION, EI_REL_EXTENSION, false, ml},
+    {PB_RELATION_EXTENSION, EI_REL_EXTENSION, false, extension},
 };
 
 static int decode(struct ei_compiler *c, const struct decoder *d, struct ei_pb m,

@@ -230,8 +230,8 @@ const struct ei_rel *ei_analyze_extension(struct ei_compiler *c, const struct ei
     struct ei_pb_field method = {0};
     (void)input;
     if (strcmp(type, API) != 0)
-        return ei_unsupported(c, "The extension %.200s is not supported, only GraphFrames is",
-                              type);
+        return ei_unsupported(
+            c, "The extension %.200s is not supported, only GraphFrames and Delta Lake are", type);
     for (struct ei_pb rest = api; method.number < 3 && ei_pb_next(&rest, &method);)
         continue;
     bool known = method.number >= 3 && method.number < EI_ARRAY_LEN(METHODS);

@@ -1,4 +1,5 @@
 /* The entry points, the table of statements, and those that concern the session or show things. */
+#include "spark/delta/delta.h"
 #include "spark/parser/parser.h"
 
 #include "foundation/base/mem.h"
@@ -356,6 +357,8 @@ static bool sees_multi_insert(const struct ei_parser *p) {
 
 /* False: no command comes next. */
 static bool parse_command(struct ei_parser *p, struct ei_spark_command *out) {
+    if (ei_parse_delta(p, out))
+        return true;
     if (sees_multi_insert(p)) {
         p->at++;
         ei_parse_multi_insert(p, out);

@@ -1,4 +1,4 @@
-/* Spark's settings. An unlisted setting that begins with "spark.sql." is refused. Any other one is
+/* Spark's settings. An unlisted setting that begins with SQL or DELTA is refused. Any other one is
  * kept: it is Hadoop's (hadoop.c), describes Spark's processes, or is the program's own. */
 #include "spark/settings/settings.h"
 #include "foundation/base/mem.h"
@@ -9,6 +9,10 @@
 #include <strings.h>
 
 #define SQL "spark.sql."
+#define DELTA "spark.databricks.delta."
+#define EXTENSIONS                                                                                 \
+    "io.delta.sql.DeltaSparkSessionExtension|"                                                     \
+    "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"
 
 struct setting {
     const char *name; /* "*" stands for any text */
@@ -258,6 +262,54 @@ static const struct setting SETTINGS[] = {
     HARMLESS(SQL "tungsten.enabled", NULL),
     HARMLESS(SQL "ui.*", NULL),
     HARMLESS(SQL "window.segmentTree.*", NULL),
+
+    /* Delta Lake */
+    HONOURED(SQL "extensions", NULL),
+    ONE_OF(DELTA "allowArbitraryProperties.enabled", "false", "true"),
+    ONE_OF(DELTA "changeDataFeed.timestampOutOfRange.enabled", "false", "true"),
+    ONE_OF(DELTA "*.deletionVectors.persistent", "true", "false"),
+    ONE_OF(DELTA "optimizeWrite.enabled", "false", "true"),
+    ONE_OF(DELTA "replaceWhere.constraintCheck.enabled", "true", "false"),
+    ONE_OF(DELTA "retentionDurationCheck.enabled", "true", "false"),
+    ONE_OF(DELTA "schema.autoMerge.enabled", "false", "true"),
+    ONE_OF(DELTA "skipRecordingEmptyCommits", "true", "false"),
+    ONE_OF(DELTA "stats.skipping", "true", "false"),
+    ONE_OF(DELTA "vacuum.logging.enabled", "true", "false"),
+    ONE_OF(DELTA "writeChecksumFile.enabled", "true", "false"),
+    HONOURED(DELTA "commitInfo.userMetadata", NULL),
+    HONOURED(DELTA "optimize.maxFileSize", NULL),
+    HONOURED(DELTA "optimize.minFileSize", NULL),
+    HONOURED(DELTA "properties.defaults.*", NULL),
+    HONOURED(DELTA "write.txnAppId", NULL),
+    HONOURED(DELTA "write.txnVersion", NULL),
+    ONLY(DELTA "constraints.allowUnenforcedNotNull.enabled", "false", ""),
+    ONLY(DELTA "convert.useMetadataLog", "true", ""),
+    ONLY(DELTA "dynamicPartitionOverwrite.enabled", "true", ""),
+    ONLY(DELTA "identityColumn.enabled", "true", ""),
+    ONLY(DELTA "replaceWhere.dataColumns.enabled", "true", ""),
+    ONLY(DELTA "resolveMergeUpdateStructsByName.enabled", "true", ""),
+    ONLY(DELTA "*.protocolDowngradeAllowed", "false", ""),
+    ONLY(DELTA "vacuum.lite.enabled", "false", ""),
+    ONLY(DELTA "write.txnVersion.autoReset.enabled", "false", ""),
+    HARMLESS(DELTA "autoCompact.*", NULL),
+    HARMLESS(DELTA "catalog.update.*", NULL),
+    HARMLESS(DELTA "checkLatestSchemaOnRead", NULL),
+    HARMLESS(DELTA "checkpoint*", NULL),
+    HARMLESS(DELTA "commitValidation.*", NULL),
+    HARMLESS(DELTA "formatCheck.enabled", NULL),
+    HARMLESS(DELTA "history.*", NULL),
+    HARMLESS(DELTA "maxCommitAttempts", NULL),
+    HARMLESS(DELTA "maxSnapshotLineageLength", NULL),
+    HARMLESS(DELTA "merge.enableLowShuffle", NULL),
+    HARMLESS(DELTA "merge.materializeSource*", NULL),
+    HARMLESS(DELTA "merge.optimize*", NULL),
+    HARMLESS(DELTA "merge.repartitionBeforeWrite.enabled", NULL),
+    HARMLESS(DELTA "optimize*", NULL),
+    HARMLESS(DELTA "preview.enabled", NULL),
+    HARMLESS(DELTA "snapshot*", NULL),
+    HARMLESS(DELTA "stalenessLimit", NULL),
+    HARMLESS(DELTA "stats.*", NULL),
+    HARMLESS(DELTA "vacuum.parallelDelete.*", NULL),
 };
 /* clang-format on */
 
@@ -343,13 +395,27 @@ int ei_spark_settings_check_unseen(const struct ei_map *settings, bool writes_pa
     return 0;
 }
 
+static bool are_built_in(const char *extensions) {
+    char *list = ei_strdup(extensions);
+    bool all = true;
+    for (char *rest = list; rest != NULL;)
+        all &= is_among("|" EXTENSIONS, strsep(&rest, ","));
+    free(list);
+    return all;
+}
+
 int ei_spark_setting_check(const char *name, const char *value, struct ei_spark_fail *f) {
+    if (strcmp(name, SQL "extensions") == 0 && !are_built_in(value))
+        return ei_spark_fail(
+            f, EI_SPARK_FAIL_UNSUPPORTED,
+            "%s can only name the extensions of Delta Lake and Iceberg, not \"%.300s\"", name,
+            value);
     if (strcmp(name, EI_SPARK_RESULT_SIZE) == 0 && !parse_size(value, &(uint64_t){0}))
         return ei_spark_fail(
             f, EI_SPARK_FAIL_ILLEGAL,
             "%s must be a size such as 512m or 4g, or 0 for no limit, not \"%.100s\"", name, value);
     const struct setting *s = find(name);
-    if (s == NULL && strncmp(name, SQL, strlen(SQL)) == 0)
+    if (s == NULL && (matches(SQL "*", name) || matches(DELTA "*", name)))
         return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
                              "The setting %.200s is not supported, and could change results: "
                              "remove it (docs/reference/spark-settings.md lists the accepted ones)",

@@ -22,6 +22,8 @@ enum ei_command_kind {
     EI_COMMAND_MERGE,
     EI_COMMAND_TRUNCATE,     /* also ALTER TABLE ... DROP PARTITION */
     EI_COMMAND_CALL,         /* the procedure `key` with `assignments`, on the rows of `value` */
+    EI_COMMAND_CLONE,        /* of the table `other`, at the version of `assignments` */
+    EI_COMMAND_CONVERT,      /* to Delta, partitioned by `columns`; `extended` returns its name */
     EI_COMMAND_CHANGE_TABLE, /* `changes` */
     EI_COMMAND_ADD_COLUMNS,
     EI_COMMAND_DROP_COLUMNS,
@@ -42,6 +44,7 @@ enum ei_command_kind {
     EI_COMMAND_ANALYZE,
     EI_COMMAND_EXPLAIN,
     EI_COMMAND_DESCRIBE_TABLE, /* `other` is a column */
+    EI_COMMAND_DESCRIBE_DELTA, /* `key` is history or detail, and `value` the LIMIT */
     EI_COMMAND_DESCRIBE_QUERY,
     EI_COMMAND_DESCRIBE_DATABASE,
     EI_COMMAND_DESCRIBE_FUNCTION,
@@ -115,6 +118,7 @@ struct ei_spark_command {
     bool evolves;                       /* WITH SCHEMA EVOLUTION */
     struct ei_assignments partition, assignments;
     const char *alias;           /* of the table that UPDATE, DELETE or MERGE changes */
+    const struct ei_rel *target; /* that table as a DataFrame, for its plan ids; or NULL */
     const struct ei_expr *value; /* WHERE, ON or REPLACE WHERE; what a function returns */
     struct {
         struct ei_merge_clause *items;
@@ -127,6 +131,10 @@ struct ei_spark_command {
     struct ei_pb message;
     struct ei_spark_command *next; /* FROM t INSERT ... INSERT ...; further partitions to drop */
 };
+
+/* Appends each occurrence of a field whose message is a column and a value. */
+int ei_decode_assignments(struct ei_compiler *c, struct ei_pb m, uint32_t field,
+                          struct ei_assignments *out);
 
 /* The text of a constant expression, cast to a string; *out is NULL if its value is. For
  * IDENTIFIER(), EXECUTE IMMEDIATE and variables; the engine may have to compute it first. */

@@ -8,7 +8,7 @@ endforeach
 foreach name : ['alter', 'columns', 'databases', 'dml', 'insert', 'managed', 'names', 'rewrite']
   query_sources += files('prepare' / name + '.c')
 endforeach
-foreach name : ['dml_queries', 'table_rows', 'table_statements', 'transaction']
+foreach name : ['clone', 'dml_queries', 'table_rows', 'table_statements', 'transaction']
   query_sources += files('prepare' / name + '.c')
 endforeach
 foreach name : ['answer', 'batches', 'fetch', 'figures', 'order', 'query', 'retry', 'session', 'streams', 'survey']

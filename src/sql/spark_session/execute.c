@@ -189,7 +189,11 @@ static int run(struct ei_spark_operation *op) {
         return -1;
     if (op->request.only_plans)
         return 0;
-    if (op->plan.deed != NULL && (run_command(op) != 0 || (reads && compile(op) != 0)))
+    if (op->plan.deed != NULL && reads && goal != EI_SPARK_ROWS) /* analysis changes nothing */
+        op->ask.relation = ei_spark_relation_of(&op->arena, op->plan.deed->rows);
+    else if (op->plan.deed != NULL && run_command(op) != 0)
+        return -1;
+    if (op->plan.deed != NULL && reads && compile(op) != 0)
         return -1;
     op->outcome.relation = op->ask.relation;
     if (op->request.view != NULL)

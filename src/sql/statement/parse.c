@@ -198,6 +198,9 @@ static void show_in(struct ei_sql_parser *p, struct ei_statement *s) {
 
 /* query | whatever may follow FROM */
 static void describe(struct ei_sql_parser *p, struct ei_statement *s) {
+    ei_rule_describe_delta(p, s);
+    if (s->kind != EI_STATEMENT_DESCRIBE)
+        return;
     struct ei_sql_parser ahead = {p->arena, p->at, p->what};
     const struct ei_table_name described = ei_lex_table(&ahead);
     bool is_query = ei_lex_sees_query(p);
@@ -240,6 +243,12 @@ static const struct form {
     {"UPDATE", EI_STATEMENT_UPDATE, ei_rule_update},
     {"DELETE", EI_STATEMENT_DELETE, ei_rule_delete},
     {"MERGE", EI_STATEMENT_MERGE, ei_rule_merge},
+    {"OPTIMIZE", EI_STATEMENT_CALL, ei_rule_optimize},
+    {"REORG TABLE", EI_STATEMENT_CALL, ei_rule_reorg},
+    {"VACUUM", EI_STATEMENT_CALL, ei_rule_vacuum},
+    {"RESTORE", EI_STATEMENT_CALL, ei_rule_restore},
+    {"GENERATE", EI_STATEMENT_CALL, ei_rule_generate},
+    {"CONVERT TO DELTA", EI_STATEMENT_CREATE_TABLE, ei_rule_convert},
     {"TRUNCATE TABLE", EI_STATEMENT_TRUNCATE, table, IF_EXISTS},
     {"TRUNCATE", EI_STATEMENT_TRUNCATE, table, IF_EXISTS},
     {"CREATE TABLE", EI_STATEMENT_CREATE_TABLE, ei_rule_create_table, OR_REPLACE | IF_NOT_EXISTS},

@@ -116,10 +116,13 @@ void ei_rule_create_table(struct ei_sql_parser *p, struct ei_statement *s) {
             EI_LIST_ADD(p->arena, &s->definition.columns, column(p));
         while (ei_lex_takes(p, ","));
         ei_lex_needs(p, ")");
+    } else {
+        ei_rule_clone(p, s);
     }
     while (table_clause(p, s))
         continue;
-    if (s->definition.columns.count > 0 || (s->definition.location != NULL && *p->at == '\0'))
+    if (s->definition.columns.count > 0 || s->call.procedure != NULL ||
+        (s->definition.location != NULL && *p->at == '\0'))
         return;
     if (!ei_lex_takes(p, "AS"))
         ei_lex_missing(p, "AS and a query, or a list of columns such as (id BIGINT),");

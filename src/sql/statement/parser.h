@@ -47,6 +47,9 @@ ei_sql_rule ei_rule_call;
 /* parse_tables.c */
 ei_sql_rule ei_rule_create_table, ei_rule_create_external, ei_rule_create_view, ei_rule_cache;
 ei_sql_rule ei_rule_alter, ei_rule_comment, ei_rule_comment_clause;
+/* parse_delta.c */
+ei_sql_rule ei_rule_optimize, ei_rule_reorg, ei_rule_vacuum, ei_rule_restore, ei_rule_generate;
+ei_sql_rule ei_rule_convert, ei_rule_clone, ei_rule_describe_delta;
 /* parse_writes.c */
 ei_sql_rule ei_rule_insert, ei_rule_with, ei_rule_copy;
 ei_sql_rule ei_rule_update, ei_rule_delete, ei_rule_merge;

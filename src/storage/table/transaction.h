@@ -124,6 +124,9 @@ struct ei_transaction {
     bool streaming;
     const char *procedure;
     struct ei_arguments arguments;
+    const char *time_zone;      /* of the session; NULL: UTC */
+    struct ei_table_ref source; /* of a clone, during `begin`, which sets the version */
+    int64_t source_version;
     /* The table after the commit: a copy of the base's, with `changes` applied. Any operation may
      * change it. `begin` gives the new fields their ids and physical names. */
     struct ei_metadata metadata;

@@ -75,12 +75,12 @@ char *ei_spark_pb_text(struct ei_pb text) {
 }
 
 /* PySpark 4 sends a relation; 3.5 sends the text and its parameters, numbered as in SQL. */
-static void run_sql(struct ei_spark_door *d, struct ei_spark_session *s, struct ei_grpc_call *c,
-                    struct ei_pb command, struct ei_spark_order_form *order) {
+static void run_as_relation(struct ei_spark_door *d, struct ei_spark_session *s,
+                            struct ei_grpc_call *c, uint32_t field, struct ei_pb command,
+                            struct ei_spark_order_form *order) {
     struct ei_buf relation = {0};
-    order->run.relation = ei_pb_message(command, PB_SQL_COMMAND_INPUT);
     if (ei_pb_len(order->run.relation) == 0) {
-        ei_pb_put_bytes(&relation, PB_RELATION_SQL, command.at, ei_pb_len(command));
+        ei_pb_put_bytes(&relation, field, command.at, ei_pb_len(command));
         const uint8_t *at = (const uint8_t *)relation.data;
         order->run.relation = (struct ei_pb){at, at + relation.len};
     }
@@ -137,7 +137,11 @@ static void on_execute(struct ei_spark_door *d, struct ei_spark_session *s, stru
     struct ei_pb command = ei_pb_message(plan, PB_PLAN_COMMAND);
     order.run.goal = EI_SPARK_CHECKED;
     if (ei_pb_find(command, PB_COMMAND_SQL, &f)) {
-        run_sql(d, s, c, f.body, &order);
+        order.run.relation = ei_pb_message(f.body, PB_SQL_COMMAND_INPUT);
+        run_as_relation(d, s, c, PB_RELATION_SQL, f.body, &order);
+    } else if (ei_pb_find(command, PB_COMMAND_EXTENSION, &f)) {
+        order.run.goal = EI_SPARK_WRITTEN;
+        run_as_relation(d, s, c, PB_RELATION_EXTENSION, f.body, &order);
     } else if (ei_pb_find(command, PB_COMMAND_WRITE, &f) ||
                ei_pb_find(command, PB_COMMAND_WRITE_TO, &f)) {
         order.run.goal = EI_SPARK_WRITTEN;

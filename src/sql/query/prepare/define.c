@@ -112,7 +112,8 @@ static bool has_declared_columns(const struct ei_table_definition *found,
 
 /* Gives a name to the table that lies at the LOCATION already. 1: there is none. */
 static int register_table(const struct ei_prepare_input *in, const struct ei_statement *s,
-                          struct ei_prepared *out, struct ei_error *e) {
+                          const struct ei_table_definition *there, struct ei_prepared *out,
+                          struct ei_error *e) {
     const struct ei_table_definition *given = &s->definition;
     struct ei_table_catalog *catalog;
     struct ei_table_definition *d = ei_definition_copy(in->arena, given), *found;
@@ -155,7 +156,7 @@ static int register_table(const struct ei_prepare_input *in, const struct ei_sta
                        d->location);
     }
     out->has_rows = s->explain;
-    return ei_change_replace(in, s->name, NULL, found, out, e);
+    return ei_change_replace(in, s->name, there, found, out, e);
 }
 
 /* A SparkSessionCatalog keeps its Iceberg tables in a catalog of their own. */
@@ -181,13 +182,15 @@ static int create_table(const struct ei_prepare_input *in, struct ei_binder *b,
                         struct ei_prepared *out, struct ei_error *e) {
     int go = may_create(in, s, false, there, out, e);
     struct ei_statement own = *s;
+    bool converts =
+        there != NULL && !ei_definition_has_snapshots(there) && s->definition.columns.count == 0;
     if (go > 0 && there == NULL && choose_catalog(in, &own, e) != 0)
         return -1;
     if (go > 0)
         go = ei_plain_create(in, b, &own, there, out, e);
-    if (go > 0 && !s->or_replace && s->query == NULL && s->call.procedure == NULL &&
+    if (go > 0 && (!s->or_replace || converts) && s->query == NULL && s->call.procedure == NULL &&
         s->definition.location != NULL && ei_format_is_open(s->definition.format))
-        go = register_table(in, &own, out, e);
+        go = register_table(in, &own, there, out, e);
     return go <= 0 ? go : ei_create_statement(in, b, &own, there, out, e);
 }
 

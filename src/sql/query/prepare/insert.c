@@ -96,6 +96,8 @@ int ei_create_statement(const struct ei_prepare_input *in, struct ei_binder *b,
     struct ei_table_write x = {in,  b, s,
                                out, e, .table = ei_definition_copy(in->arena, &s->definition)};
     struct ei_plan_schema schema = {0}, columns = {0};
+    if (s->call.procedure != NULL)
+        return ei_table_write_import(&x, there);
     if (check_definition(s, e) != 0 || ei_table_write_pin(&x, there) != 0)
         return -1;
     int rc = ei_prepare_query(in, b, ei_statement_rows(in->arena, s), &schema, &out->spec, e);

@@ -194,6 +194,7 @@ static int translate_rule(struct ei_table_write *x, const struct ei_column_rule 
 
 int ei_table_write_begin(struct ei_table_write *x) {
     const struct ei_write_layout *l = &x->t->layout;
+    x->t->time_zone = ei_arena_strdup(&x->t->memory, time_zone(x->in));
     if (ei_transaction_begin(x->t, x->e) != 0 ||
         (x->t->changes_metadata && ei_may_use(x->in, x->table, EI_MAY_CHANGE, x->e) != 0))
         return -1;
@@ -281,6 +282,18 @@ struct ei_row_source ei_row_source_of(const struct ei_table_write *x,
     return rows;
 }
 
+/* Procedures adopt or delete whatever lies below a table's directory. */
+static bool holds_cluster_files(const struct ei_table_write *x) {
+    const struct ei_own *own = &x->in->host->own;
+    const char *real = ei_arena_adopt(x->in->arena, ei_real_path(x->t->directory));
+    bool holds = false;
+    for (size_t i = 0; i < EI_ARRAY_LEN(own->places); i++)
+        holds |= own->places[i] != NULL && ei_path_is_below(own->places[i], real);
+    for (size_t i = 0; i < EI_ARRAY_LEN(own->tables); i++)
+        holds |= own->tables[i] != NULL && ei_path_is_below(own->tables[i], real);
+    return holds;
+}
+
 /* A table property can name any directory for the data. */
 int ei_table_write_stage(struct ei_table_write *x) {
     struct ei_write *w = x->out->write;
@@ -293,6 +306,11 @@ int ei_table_write_stage(struct ei_table_write *x) {
     if (!ei_is_far(root) && (w->own ? ei_mkdirs(x->in->host->tables_dir, 0700, x->e)
                                     : ei_may_touch(x->in, root, EI_MAY_WRITE, x->e)) != 0)
         return -1;
+    if (x->t->procedure != NULL && !ei_is_far(x->t->directory) && holds_cluster_files(x))
+        return ei_fail(x->e, EI_DENIED,
+                       "%s is refused, since %s contains the cluster's own files: move the table "
+                       "to a directory of its own",
+                       x->t->procedure, x->t->directory);
     w->data_dir = x->in->host->data_dir;
     return ei_write_begin(w, x->e);
 }

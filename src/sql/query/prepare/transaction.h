@@ -68,6 +68,11 @@ int ei_table_write_call(struct ei_table_write *x);
 /* Of an overwrite that has read its files: a MERGE that changes only some rows of them. */
 int ei_rewrite_overwrite(struct ei_table_write *x, const struct ei_statement *merge);
 
+/* ---- clone.c ---- */
+
+/* A CREATE TABLE with a procedure: CLONE or CONVERT TO DELTA. */
+int ei_table_write_import(struct ei_table_write *x, const struct ei_table_definition *there);
+
 /* ---- write/output.c ---- */
 
 /* The last stage gets `files`. With a `key` over its columns, or with one task, a new stage does.

@@ -116,6 +116,9 @@ struct ei_delta_procedure {
 };
 /* Sets w->procedure, and gives t->arguments their names and types. */
 int ei_delta_procedure_bind(struct ei_transaction *t, struct ei_error *e);
+/* A timestamp without an offset is in the session's zone. */
+bool ei_delta_parse(struct ei_transaction *t, const struct ei_field *type, const char *text,
+                    struct ei_value *out);
 struct ei_value ei_delta_argument(const struct ei_transaction *t, const char *name);
 /* Sets the columns of the result if it has none, and adds the row unless that is NULL. */
 void ei_delta_result(struct ei_delta_commit *c, const char *ddl, const struct ei_value *row);
@@ -128,5 +131,7 @@ int ei_delta_restore_begin(struct ei_transaction *t, struct ei_error *e);
 int ei_delta_restore(struct ei_delta_commit *c, struct ei_error *e);
 int ei_delta_clone_begin(struct ei_transaction *t, struct ei_error *e);
 int ei_delta_clone(struct ei_delta_commit *c, struct ei_error *e);
+int ei_delta_convert_begin(struct ei_transaction *t, struct ei_error *e);
+int ei_delta_convert(struct ei_delta_commit *c, struct ei_error *e);
 
 #endif

@@ -2,8 +2,21 @@
 #include "storage/table/delta/commit.h"
 
 #include "foundation/base/mem.h"
+#include "sql/duck/zones.h"
 
 #include <strings.h>
+
+bool ei_delta_parse(struct ei_transaction *t, const struct ei_field *type, const char *text,
+                    struct ei_value *out) {
+    struct ei_file_clock clock;
+    bool local = t->time_zone != NULL && ei_delta_is_local_time(type, text);
+    if (!ei_value_parse(&t->memory, type, text, strlen(text), out) ||
+        (local && ei_zones_clock(t->time_zone, &clock, NULL) != 0))
+        return false;
+    if (local)
+        out->integer = ei_zone_instant(&clock.zone, out->integer);
+    return true;
+}
 
 struct ei_value ei_delta_argument(const struct ei_transaction *t, const char *name) {
     const struct ei_argument *argument = ei_argument_find(t->arguments, name);
@@ -80,15 +93,15 @@ static int drop_feature(struct ei_delta_commit *c, struct ei_error *e) {
 
 static const struct ei_delta_procedure PROCEDURES[] = {
     {"checkpoint", NULL, NULL, checkpoint},
-    {"clone", "source STRING NOT NULL, " AS_OF, ei_delta_clone_begin, ei_delta_clone,
-     .creates = true},
+    {"clone", AS_OF ", deep BOOLEAN", ei_delta_clone_begin, ei_delta_clone, .creates = true},
     {EI_PROCEDURE_COMPACT, NULL, ei_delta_optimize_begin, ei_delta_optimize},
+    {"convert", "no_statistics BOOLEAN", ei_delta_convert_begin, ei_delta_convert, .creates = true},
     {"drop_feature", "feature STRING NOT NULL, truncate_history BOOLEAN", NULL, drop_feature},
     {EI_PROCEDURE_EXPIRE, NULL, NULL, ei_delta_vacuum},
     {"generate", "mode STRING", NULL, generate},
-    {"optimize", "zorder_by STRING, full BOOLEAN", ei_delta_optimize_begin, ei_delta_optimize,
-     .filters = true},
-    {"purge", NULL, ei_delta_optimize_begin, ei_delta_optimize, .filters = true},
+    {"optimize", "zorder_by STRING, full BOOLEAN, where STRING", ei_delta_optimize_begin,
+     ei_delta_optimize, .filters = true},
+    {"purge", "where STRING", ei_delta_optimize_begin, ei_delta_optimize, .filters = true},
     {"restore", AS_OF, ei_delta_restore_begin, ei_delta_restore},
     {"sync_identity", "column STRING NOT NULL", NULL, sync_identity},
     {"vacuum", "retain_hours DOUBLE, dry_run BOOLEAN, lite BOOLEAN, force BOOLEAN", NULL,
@@ -107,11 +120,11 @@ static int bind_argument(struct ei_transaction *t, const struct ei_field *parame
                                argument->name != NULL ? argument->name : "at that position");
     ei_value_print(&argument->type, argument->value, &text);
     const char *given = ei_arena_adopt(&t->memory, ei_buf_steal(&text));
+    bool fits = argument->value.kind == EI_VALUE_NULL || argument->type.type == p->type;
     argument->name = p->name;
     argument->type = *p;
-    if (argument->value.kind == EI_VALUE_NULL ||
-        (argument->value.kind != EI_VALUE_ITEMS &&
-         ei_value_parse(&t->memory, p, given, strlen(given), &argument->value)))
+    if (fits ||
+        (argument->value.kind != EI_VALUE_ITEMS && ei_delta_parse(t, p, given, &argument->value)))
         return 0;
     return EI_DELTA_REFUSE(e, "the argument %s of %s must be a %s, not '%s'", p->name, t->procedure,
                            ei_field_duck_type(&t->memory, p), given);

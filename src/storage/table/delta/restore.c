@@ -1,24 +1,24 @@
-/* RESTORE and SHALLOW CLONE give a table the metadata and the files of another snapshot. */
+/* RESTORE and CLONE give a table the metadata and the files of another snapshot. */
 #include "storage/table/delta/commit.h"
 
 #include "foundation/base/mem.h"
 #include "storage/table/delta/paths.h"
 
 /* Identity values and column ids are never given twice, and a protocol is never lowered. */
-static int adopt_source(struct ei_transaction *t, const char *location, struct ei_error *e) {
+static int adopt_source(struct ei_transaction *t, const struct ei_table_ref *source,
+                        struct ei_error *e) {
     struct ei_delta_write *w = t->state;
     struct ei_arena *a = &t->memory;
     struct ei_value version = ei_delta_argument(t, "version"),
                     time = ei_delta_argument(t, "timestamp");
     struct ei_table_version at = {.by_time = time.kind != EI_VALUE_NULL,
                                   .time_ms = ei_delta_number(time, 0) / 1000};
-    struct ei_table_ref source = t->table;
     struct ei_delta_definition old = w->table, *d = &w->table;
-    source.location = location;
     if (version.kind != EI_VALUE_NULL)
         at.id = ei_arena_printf(a, "%" PRId64, version.integer);
-    if (ei_table_snapshot(&source, &at, &w->source, e) != 0 ||
-        ei_delta_protocol_check(location, ei_delta_table(&w->source)->state->protocol, true, e))
+    if (ei_table_snapshot(source, &at, &w->source, e) != 0 ||
+        ei_delta_protocol_check(source->location, ei_delta_table(&w->source)->state->protocol, true,
+                                e))
         return -1;
     *d = ei_delta_definition_copy(a, &ei_delta_table(&w->source)->definition);
     d->features |= old.features;
@@ -111,7 +111,7 @@ int ei_delta_restore_begin(struct ei_transaction *t, struct ei_error *e) {
     if ((ei_argument_find(t->arguments, "version") != NULL) ==
         (ei_argument_find(t->arguments, "timestamp") != NULL))
         return EI_DELTA_REFUSE(e, "restore needs either a version or a timestamp");
-    return adopt_source(t, t->directory, e);
+    return adopt_source(t, &t->table, e);
 }
 
 static int check_exists(struct ei_delta_commit *c, const char *path, struct ei_error *e) {
@@ -146,24 +146,29 @@ int ei_delta_restore(struct ei_delta_commit *c, struct ei_error *e) {
                        ei_delta_totals(c, EI_DELTA_ADD), e);
 }
 
-/* ---- SHALLOW CLONE ---- */
+/* ---- CLONE ---- */
 
 /* The statement's properties apply to the source's metadata as an ALTER TABLE would. */
 int ei_delta_clone_begin(struct ei_transaction *t, struct ei_error *e) {
     struct ei_delta_write *w = t->state;
     struct ei_options given = t->metadata.properties;
     enum ei_operation operation = t->operation;
-    if (adopt_source(t, ei_delta_argument(t, "source").bytes, e) != 0 ||
-        ei_delta_lay_out(t, e) != 0)
+    if (adopt_source(t, &t->source, e) != 0 || ei_delta_lay_out(t, e) != 0)
         return -1;
     t->metadata.comment = w->source.comment;
     t->metadata.properties = ei_options_copy(&t->memory, w->table.properties);
-    for (size_t i = 0; i < given.count; i++)
+    for (size_t i = 0; i < given.count; i++) {
+        if (strcasestr(given.items[i].key, EI_DELTA_CONSTRAINT) != NULL)
+            return EI_DELTA_REFUSE(e, "use ADD CONSTRAINT to set %s", given.items[i].key);
         ei_property_set(&t->memory, &t->metadata.properties, given.items[i].key,
                         given.items[i].value);
+    }
     t->operation = EI_OPERATION_ALTER;
     t->replaces_schema = false;
-    int rc = ei_delta_evolve(t, e);
+    t->changes.count = 0;
+    int rc = ei_delta_evolve(t, e) == 0 ? ei_delta_lay_out(t, e) : -1;
+    t->layout.rules.count = 0; /* rows that are copied have followed them */
+    t->source_version = w->source.version;
     t->operation = operation;
     return rc;
 }
@@ -171,16 +176,17 @@ int ei_delta_clone_begin(struct ei_transaction *t, struct ei_error *e) {
 int ei_delta_clone(struct ei_delta_commit *c, struct ei_error *e) {
     static const char *const METRICS[] = {"sourceTableSize", "sourceNumOfFiles", "numRemovedFiles",
                                           "numCopiedFiles",  "removedFilesSize", "copiedFilesSize"};
-    if (put_difference(c, e) != 0)
+    if ((c->t->has_query ? ei_delta_put_files : put_difference)(c, e) != 0)
         return -1;
     c->operation = "CLONE";
     ei_delta_parameter(c, "source",
                        ei_arena_printf(c->memory, "delta.`%s`",
                                        ei_delta_path_qualify(c->memory, c->w->source.directory)));
     ei_delta_parameter(c, "sourceVersion", c->w->source.id);
-    return commit_with(c, METRICS,
-                       "source_table_size BIGINT, source_num_of_files BIGINT, "
-                       "num_removed_files BIGINT, num_copied_files BIGINT, "
-                       "removed_files_size BIGINT, copied_files_size BIGINT",
-                       (struct ei_delta_totals){0}, e);
+    return commit_with(
+        c, METRICS,
+        "source_table_size BIGINT, source_num_of_files BIGINT, "
+        "num_removed_files BIGINT, num_copied_files BIGINT, "
+        "removed_files_size BIGINT, copied_files_size BIGINT",
+        c->t->has_query ? ei_delta_totals(c, EI_DELTA_ADD) : (struct ei_delta_totals){0}, e);
 }

@@ -248,6 +248,10 @@ struct ei_value ei_delta_stats_loosen(struct ei_arena *a, struct ei_value text, 
 
 /* ---- partition values ---- */
 
+bool ei_delta_is_local_time(const struct ei_field *type, const char *text) {
+    return type->type == EI_FIELD_TIMESTAMPTZ && strpbrk(text + strcspn(text, " T"), "Z+-") == NULL;
+}
+
 struct ei_field ei_delta_partition_type(struct ei_arena *a, const struct ei_delta_definition *d) {
     struct ei_field type = {"partitionValues_parsed", EI_FIELD_STRUCT};
     for (size_t i = 0; i < d->spec.count; i++) {
@@ -272,8 +276,7 @@ int ei_delta_partition_read(struct ei_arena *a, const struct ei_field *type,
         if (!ei_value_parse(a, column, text.bytes, text.count, &values[i]))
             return ei_fail(e, EI_INVALID, "the partition value %s='%s' of the file %s is no %s",
                            column->name, text.bytes, f->path.bytes, ei_field_duck_type(a, column));
-        if (column->type == EI_FIELD_TIMESTAMPTZ &&
-            strpbrk(text.bytes + strcspn(text.bytes, " T"), "Z+-") == NULL)
+        if (ei_delta_is_local_time(column, text.bytes))
             out->local_times = true;
     }
     return 0;

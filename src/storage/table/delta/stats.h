@@ -26,6 +26,7 @@ struct ei_value ei_delta_stats_write(struct ei_arena *a, const struct ei_delta_s
 /* For a file that gets a deletion vector. */
 struct ei_value ei_delta_stats_loosen(struct ei_arena *a, struct ei_value text, int64_t rows);
 
+bool ei_delta_is_local_time(const struct ei_field *type, const char *text); /* it has no offset */
 struct ei_field ei_delta_partition_type(struct ei_arena *a, const struct ei_delta_definition *d);
 /* Sets `partition` and `local_times`. */
 int ei_delta_partition_read(struct ei_arena *a, const struct ei_field *type,

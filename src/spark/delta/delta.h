@@ -1,0 +1,33 @@
+/* What Delta Lake adds to Spark: statements, and the messages of its class DeltaTable. Both become
+ * ordinary commands, most of them calls of a table's procedures. */
+#ifndef EIDER_SPARK_DELTA_DELTA_H
+#define EIDER_SPARK_DELTA_DELTA_H
+
+#include "spark/commands/open.h"
+
+struct ei_parser;
+
+/* ---- grammar.c ---- */
+
+/* False: none of Delta's statements comes next. */
+bool ei_parse_delta(struct ei_parser *p, struct ei_spark_command *out);
+
+/* ---- connect.c ---- */
+
+bool ei_is_delta_message(struct ei_compiler *c, struct ei_pb any);
+const struct ei_rel *ei_decode_delta(struct ei_compiler *c, struct ei_pb any);
+
+/* ---- commands.c ---- */
+
+struct ei_strings ei_delta_path_name(struct ei_compiler *c, const char *path); /* delta.`path` */
+void ei_delta_call(struct ei_spark_command *out, const char *procedure);
+void ei_delta_pass(struct ei_compiler *c, struct ei_spark_command *out, const char *parameter,
+                   const struct ei_expr *value);
+void ei_delta_pass_time(struct ei_compiler *c, struct ei_spark_command *out,
+                        const struct ei_expr *time);
+void *ei_not_delta(struct ei_compiler *c, struct ei_strings name);
+
+ei_action_command ei_delta_clone_table, ei_delta_convert_table;
+ei_query_command ei_delta_describe;
+
+#endif
