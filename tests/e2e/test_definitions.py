@@ -115,7 +115,7 @@ def test_streams():
 def test_formats():
     frame, path = session().range(2), os.path.join(CLUSTER.home, "located")
     frame.write.saveAsTable("kept")
-    for name in ("orc", "hudi", "hive", "csv"):
+    for name in ("hudi", "hive", "text"):
         for write in (lambda: frame.write.format(name).saveAsTable("f"),
                       lambda: frame.write.format(name).mode("append").saveAsTable("kept"),
                       lambda: frame.writeTo("kept").using(name).createOrReplace(),

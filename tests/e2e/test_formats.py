@@ -218,6 +218,28 @@ def test_xml_in_sql():
     assert "control character" in sql_error(f"COPY (SELECT chr(1) AS s) TO '{home}/no.xml'")
 
 
+def test_managed_tables():
+    spark = connect(**{"spark.sql.sources.partitionOverwriteMode": "dynamic"})
+    frame = spark.sql(r"""SELECT *, timestamp_micros(id) AS at, id % 2 AS k
+        FROM VALUES (1S, ''), (2S, NULL), (3S, ' a,"b"\\\r\n'), (4S, '#') AS t(id, s)""")
+    for name in (*FORMATS, "csv", "json"):
+        frame.write.saveAsTable(name, name, partitionBy="k", rowTag="r", header=True)
+        assert rows(spark.table(name)) == rows(frame), name
+        assert glob.glob(f"{CLUSTER.directory}/**/{name}-*/part-*.{name}", recursive=True), name
+        spark.sql(f"INSERT OVERWRITE {name} VALUES (6, 'six', NULL, 0)")
+        CLUSTER.sql(f"MERGE INTO {name} t USING (VALUES (1), (3), (7)) s(id) ON t.id = s.id "
+                    "WHEN MATCHED THEN UPDATE SET s = 'new' WHEN NOT MATCHED THEN INSERT (id) VALUES (s.id)")
+        CLUSTER.sql(f"ALTER TABLE {name} RENAME COLUMN s TO u")
+        assert CLUSTER.sql(f"SELECT id, u FROM {name} ORDER BY id").rows == [
+            (1, "new"), (3, "new"), (6, "six"), (7, None)], name
+    assert 'which is "orc"' in error_of(lambda: frame.write.saveAsTable("orc", "csv", "append"))
+    spark.sql("CREATE TABLE hive (id INT) STORED AS ORC")
+    spark.sql(f"CREATE TABLE outside USING orc LOCATION '{temporary()}/t' AS SELECT 1 AS id")
+    CLUSTER.sql("CREATE TABLE own USING avro AS FROM outside UNION ALL FROM hive")
+    assert rows(spark.table("own")) == [(1,)] and ("Provider", "avro", "") in rows(spark.sql("DESCRIBE EXTENDED own"))
+    assert "BLOB" in sql_error("CREATE TABLE lossy (b BLOB) USING csv")
+
+
 def test_partitions_on_each_storage():
     spark, home = connect(), temporary()
     assert CLUSTER.cli("store", "create").returncode == 0

@@ -158,11 +158,11 @@ static int place_keys(struct ei_compiler *c, struct ei_object *o) {
     return ei_check_columns(c, all);
 }
 
-/* A managed table is stored as Parquet, so a program that asks for another format has to agree. */
+/* A program that asks for a format that managed tables lack has to agree to Parquet. */
 static int check_managed_format(struct ei_compiler *c, const struct ei_object *o,
                                 const char *format) {
-    static const char *const OTHERS[] = {"orc", "delta",    "iceberg",      "hudi",  "hive",
-                                         "xml", "textfile", "sequencefile", "rcfile"};
+    static const char *const OTHERS[] = {"delta",    "iceberg",      "hudi",  "hive",
+                                         "textfile", "sequencefile", "rcfile"};
     enum ei_file_format files = ei_file_format_find(format);
     bool known = files != EI_FILE_FORMATS;
     if (ei_io_is_connector(format))
@@ -191,9 +191,17 @@ static bool is_stored(const struct ei_compiler *c, const char *format) {
 static int choose_format(struct ei_compiler *c, struct ei_object *o) {
     if (o->format == NULL || o->format[0] == '\0')
         o->format = ei_compiler_setting(c, "spark.sql.sources.default");
-    if (o->location != NULL || is_stored(c, o->format))
+    if (o->location != NULL)
         return 0;
     const char *asked = o->format;
+    struct ei_file_options parsed;
+    if (ei_file_format_find(asked) != EI_FILE_PARQUET && is_stored(c, asked) &&
+        !ei_compiler_setting_is(c, AS_PARQUET, "true")) {
+        o->layout =
+            o->layout != NULL ? o->layout : ei_io_options(c, asked, true, o->options, &parsed);
+        return o->layout != NULL ? 0 : -1;
+    }
+    o->layout = NULL;
     o->hive |= strcasecmp(asked, "hive") == 0;
     o->format = "parquet";
     return check_managed_format(c, o, asked);
@@ -204,7 +212,8 @@ static int check_same_format(struct ei_compiler *c, const struct ei_object *o, c
     if (format == NULL || format[0] == '\0' ||
         (o->format != NULL && strcasecmp(o->format, format) == 0))
         return 0;
-    if (o->kind == EI_OBJECT_MANAGED)
+    if (o->kind == EI_OBJECT_MANAGED && (o->format == NULL || !is_stored(c, format) ||
+                                         ei_compiler_setting_is(c, AS_PARQUET, "true")))
         return check_managed_format(c, o, format);
     if (o->format == NULL || ei_file_format_find(o->format) == ei_file_format_find(format))
         return 0;
@@ -350,6 +359,6 @@ int ei_save_table(struct ei_compiler *c, struct ei_strings name, const struct ei
     o->partition_by = save->keys;
     o->properties = save->properties;
     o->location = save->path != NULL ? ei_io_absolute_path(c, save->path) : NULL;
-    o->layout = save->path != NULL ? save->options : NULL;
+    o->layout = save->path != NULL || o->attached == NULL ? save->options : NULL;
     return create(c, o, save->mode == EI_SAVE_RECREATE, rows, out);
 }

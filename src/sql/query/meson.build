@@ -5,7 +5,7 @@ foreach name : ['binder', 'define', 'describe', 'filename', 'functions', 'hints'
                 'pushdown', 'scan_calls', 'scan_paths', 'scans', 'stand_in', 'syntax', 'views']
   query_sources += files('prepare' / name + '.c')
 endforeach
-foreach name : ['alter', 'columns', 'databases', 'dml', 'insert', 'managed', 'names', 'rewrite']
+foreach name : ['alter', 'columns', 'databases', 'dml', 'insert', 'managed', 'names', 'own_files', 'rewrite']
   query_sources += files('prepare' / name + '.c')
 endforeach
 foreach name : ['clone', 'dml_queries', 'table_rows', 'table_statements', 'transaction']

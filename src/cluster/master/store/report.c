@@ -29,7 +29,7 @@ static bool is_lost(const struct ei_master *m, const struct ei_name *file) {
     return false;
 }
 
-/* A table needs its current list of files, and the Parquet files beside it. */
+/* A table needs its current list of files, and the data files beside it. */
 static void put_missing_tables(const struct ei_master *m, struct ei_json *j) {
     for (size_t i = 0; i < m->state.table_count; i++) {
         const struct ei_state_table *t = &m->state.tables[i];
@@ -40,7 +40,7 @@ static void put_missing_tables(const struct ei_master *m, struct ei_json *j) {
                           t->sql + ei_uri_prefix(t->sql), NULL);
         bool lost = list == NULL || list->parent == NULL || is_lost(m, list);
         for (uint32_t k = 0; !lost && k < list->parent->count; k++)
-            lost = strstr(list->parent->children[k]->name, ".parquet") != NULL &&
+            lost = strncmp(list->parent->children[k]->name, "part-", strlen("part-")) == 0 &&
                    is_lost(m, list->parent->children[k]);
         if (lost)
             ei_json_text(j, NULL, t->name);

@@ -1,6 +1,7 @@
 /* CREATE TABLE and INSERT, for the tables with snapshots. */
 #include "sql/query/prepare/columns.h"
 
+#include "sql/query/prepare/own_files.h"
 #include "sql/query/prepare/transaction.h"
 #include "storage/text/sql.h"
 
@@ -10,10 +11,13 @@
 /* The job of out->write: each of its columns has a value over c0, c1, ... of the query.
  */
 static int write_table(const struct ei_prepare_input *in, struct ei_binder *b,
-                       const struct ei_plan_schema *query, const char *const *values,
-                       struct ei_prepared *out, struct ei_error *e) {
+                       const struct ei_table_definition *d, const struct ei_plan_schema *query,
+                       const char *const *values, struct ei_prepared *out, struct ei_error *e) {
     struct ei_projection projection = {0};
-    int rc = ei_projection_table(&out->write->columns, values, &projection, e);
+    int rc =
+        ei_own_files_is_format(d->format) ? ei_own_files_write(in->arena, d, out->write, e) : 0;
+    if (rc == 0)
+        rc = ei_projection_table(&out->write->columns, values, &projection, e);
     if (rc == 0)
         rc = ei_prepare_write(in, out->write, e);
     if (rc == 0)
@@ -74,7 +78,7 @@ static int create_own(const struct ei_table_write *x, const char *directory,
         ei_plan_schema_add(&x->out->write->columns, column->name, column->type);
         values[i] = ei_column_checked(a, x->s->name, column, ei_arena_printf(a, "c%zu", i));
     }
-    return write_table(x->in, x->b, query, values, x->out, x->e);
+    return write_table(x->in, x->b, d, query, values, x->out, x->e);
 }
 
 static int create_open(struct ei_table_write *x, const struct ei_plan_schema *query) {
@@ -184,7 +188,7 @@ int ei_define_insert(const struct ei_prepare_input *in, struct ei_binder *b,
     if (rc == 0 && !s->explain && (rc = ei_change_rows(in, d, out, e)) == 0) {
         out->write = ei_managed_append(in, &m);
         out->write->own = ei_table_is_own(d);
-        rc = write_table(in, b, &schema, values, out, e);
+        rc = write_table(in, b, d, &schema, values, out, e);
     }
     ei_table_snapshot_release(&m);
     ei_plan_schema_release(&schema);

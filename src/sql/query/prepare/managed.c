@@ -3,6 +3,7 @@
 #include "sql/query/rights.h"
 #include "foundation/base/mem.h"
 #include "sql/query/catalog/kinds.h"
+#include "sql/query/prepare/own_files.h"
 #include "sql/query/prepare/scans.h"
 
 #include <stdlib.h>
@@ -13,11 +14,15 @@ struct ei_storage ei_host_storage(const struct ei_query_host *h) {
 }
 
 const struct ei_table_format *ei_managed_format(const char *name, struct ei_error *e) {
-    const struct ei_table_format *format =
-        name != NULL ? ei_table_format_named(name) : &ei_format_manifest;
+    const struct ei_table_format *format = name != NULL && !ei_own_files_is_format(name)
+                                               ? ei_table_format_named(name)
+                                               : &ei_format_manifest;
     if (format != NULL && format->managed)
         return format;
-    (void)ei_fail(e, EI_UNSUPPORTED, "a managed table is stored as Parquet, not as %s", name);
+    (void)ei_fail(e, EI_UNSUPPORTED,
+                  "a table cannot have the format %s: use parquet, delta, iceberg, orc, avro, csv, "
+                  "json or xml",
+                  name);
     return NULL;
 }
 
@@ -70,8 +75,9 @@ static void set_types(const struct ei_plan_schema *columns, struct ei_table_fact
 
 /* `only` has the names of some files, or is NULL. `places` adds each row's file and number. */
 static int load(const struct ei_prepare_input *in, duckdb_connection *c,
-                const struct ei_table_snapshot *s, const struct ei_map *only, bool places,
-                struct ei_table_facts **out, struct ei_error *e) {
+                const struct ei_table_definition *d, const struct ei_table_snapshot *s,
+                const struct ei_map *only, bool places, struct ei_table_facts **out,
+                struct ei_error *e) {
     struct ei_table_files files;
     struct ei_buf list = {0};
     int rc = ei_table_plan_files(s, NULL, &files, e);
@@ -85,6 +91,8 @@ static int load(const struct ei_prepare_input *in, duckdb_connection *c,
         {NULL, list.data}, {"filename", "'eider_file'"}, {"file_row_number", "true"}};
     struct ei_table_call call = {"read_parquet", arguments, places ? EI_ARRAY_LEN(arguments) : 1,
                                  "/"};
+    if (ei_own_files_is_format(d->format))
+        call = ei_own_files_call(in->arena, d, &s->columns, list.data, places);
     if (rc == 0 && (rc = ei_rights_load(in, false, c, &call, in->catalog->slots, out, e)) == 0)
         set_types(&s->columns, *out);
     ei_buf_release(&list);
@@ -117,7 +125,7 @@ int ei_managed_load(const struct ei_prepare_input *in, duckdb_connection *files,
     const struct ei_table_snapshot *s = ei_managed_current(in, d, &own, e);
     if (s == NULL)
         return -1;
-    int rc = load(in, files, s, rewrite != NULL && rewrite->found ? &rewrite->files : NULL,
+    int rc = load(in, files, d, s, rewrite != NULL && rewrite->found ? &rewrite->files : NULL,
                   rewrite != NULL && !rewrite->found, out, e);
     ei_table_snapshot_release(&own);
     return rc;
@@ -131,7 +139,8 @@ char *ei_table_part_name(const struct ei_table_snapshot *s, struct ei_table_span
 
 /* 1; 0: it is no such name; or -1. */
 static int open_part(const struct ei_prepare_input *in, const char *name,
-                     struct ei_table_snapshot *s, struct ei_map *names, struct ei_error *e) {
+                     const struct ei_table_definition **table_out, struct ei_table_snapshot *s,
+                     struct ei_map *names, struct ei_error *e) {
     const char *span = strrchr(name, '@');
     const char *mark = span != NULL ? memrchr(name, '@', (size_t)(span - name)) : NULL;
     if (mark == NULL)
@@ -143,6 +152,7 @@ static int open_part(const struct ei_prepare_input *in, const char *name,
     if (d == NULL || d->kind != EI_DEFINITION_MANAGED)
         return 0;
     struct ei_table_files files = {0};
+    *table_out = d;
     char *id = ei_strndup(mark + 1, (size_t)(span - mark - 1));
     size_t first = strtoul(span + 1, &end, 10),
            behind = *end == '-' ? strtoul(end + 1, NULL, 10) : 0;
@@ -161,9 +171,10 @@ int ei_managed_load_part(const struct ei_prepare_input *in, duckdb_connection *f
                          const char *name, struct ei_table_facts **out, struct ei_error *e) {
     struct ei_table_snapshot s = {0};
     struct ei_map names = {0};
-    int rc = open_part(in, name, &s, &names, e);
+    const struct ei_table_definition *d = NULL;
+    int rc = open_part(in, name, &d, &s, &names, e);
     if (rc > 0)
-        rc = load(in, files, &s, &names, false, out, e);
+        rc = load(in, files, d, &s, &names, false, out, e);
     ei_map_release(&names);
     ei_table_snapshot_release(&s);
     return rc;
@@ -199,7 +210,8 @@ struct ei_write *ei_managed_append(const struct ei_prepare_input *in,
 static int choose_compacted(const struct ei_prepare_input *in, struct ei_write *w,
                             struct ei_error *e) {
     struct ei_table_snapshot s = {0};
-    int rc = open_part(in, in->writer.merges, &s, &w->removed, e);
+    const struct ei_table_definition *d;
+    int rc = open_part(in, in->writer.merges, &d, &s, &w->removed, e);
     ei_table_snapshot_release(&s);
     w->compacts = true;
     return rc == 0 ? ei_fail(e, EI_NOT_FOUND, "table %s was dropped meanwhile", w->name)

@@ -229,6 +229,7 @@ struct conversion {
     struct ei_buf *sql;
     const struct ei_value_fix *fixes;
     unsigned variables;
+    bool narrows;
 };
 
 static const struct ei_value_fix *fix_of(const struct conversion *c,
@@ -309,7 +310,8 @@ static bool convert_fixed(struct conversion *c, const char *value, const struct 
                       to->kind == EI_SPARK_TIMESTAMP ? "tz" : "", value);
     else if (from != NULL && is_bytes(from->kind) && is_bytes(to->kind))
         ei_buf_printf(c->sql, "%scode(%s)", to->kind == EI_SPARK_STRING ? "de" : "en", value);
-    else if (from == NULL || widens(from, to))
+    else if (from == NULL || widens(from, to) ||
+             (c->narrows && from->kind == EI_SPARK_INTEGER && ei_type_is_integral(to)))
         ei_buf_printf(c->sql, "CAST(%s AS %s)", from != NULL ? value : "NULL", type);
     else
         return false;
@@ -340,7 +342,7 @@ static void put_stored(struct ei_buf *sql, const char *name, const char *type) {
 
 bool ei_schema_put_conversion(const char *name, const char *stored, struct ei_fixed_column fixed,
                               const char *wanted, struct ei_buf *sql) {
-    struct conversion c = {.sql = sql, .fixes = fixed.fixes};
+    struct conversion c = {.sql = sql, .fixes = fixed.fixes, .narrows = fixed.narrows};
     struct ei_buf value = {0};
     const char *seen = stored != NULL ? ei_spark_type_seen(&c.arena, stored) : NULL;
     const struct ei_spark_type to = ei_spark_type_read(&c.arena, wanted);

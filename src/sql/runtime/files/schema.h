@@ -40,6 +40,7 @@ struct ei_value_fix {
 struct ei_fixed_column {
     const struct ei_spark_type *type;
     const struct ei_value_fix *fixes;
+    bool narrows; /* the format stores bytes and shorts as integers */
 };
 /* Appends the SQL that reads a column as another type. stored NULL: the file lacks it. False: Spark
  * does not read the one as the other. */

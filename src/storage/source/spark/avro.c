@@ -135,8 +135,9 @@ static int put_select(struct ei_duck_table *t, const struct branch *b, struct ei
                 stored = b->input->columns[k]->type;
         ei_buf_puts(&t->sql, i > 0 ? ", " : "");
         if (!ei_spark_put_constant(t, s, column, &t->sql) &&
-            !ei_schema_put_conversion(column->name, stored, (struct ei_fixed_column){0},
-                                      column->type, &t->sql))
+            !ei_schema_put_conversion(column->name, stored,
+                                      (struct ei_fixed_column){.narrows = true}, column->type,
+                                      &t->sql))
             return ei_fail_as(e, EI_INVALID, EI_CONDITION_FILE,
                               "The column `%s` of %s has the type %s, "
                               "which cannot be read as %s",

@@ -15,6 +15,7 @@
 #define PARTITIONS "partitions" /* properties of the table */
 #define ZONE "zone"
 #define FILE_NAME "filename"
+#define PLACES "places" /* the last two columns tell the rows of a managed table apart */
 
 /* ---- gateway ---- */
 
@@ -112,6 +113,11 @@ int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei
         in->traits &= ~(uint32_t)(EI_INPUT_CACHEABLE | EI_INPUT_REREADABLE);
     if (in->n_columns == 0)
         ei_facts_add_column(f, EI_NO_COLUMNS, "BOOLEAN");
+    if (ei_facts_option(f, PLACES) != NULL) {
+        ei_facts_add_column(f, "eider_file", "VARCHAR");
+        ei_facts_add_column(f, "file_row_number", "BIGINT");
+        ei_input_add_option(in, PLACES, "true");
+    }
     if (!filename)
         return 0;
     if (find_column(in, FILE_NAME) != NULL)
@@ -154,7 +160,7 @@ size_t ei_spark_branch_end(const struct ei_duck_table *t, size_t first) {
                       ? (size_t)(strrchr(path, '/') - path) + 1
                       : 0;
     size_t end = first + 1;
-    for (; end < t->split->n_slices; end++) {
+    for (; ei_input_option(t->in, PLACES) == NULL && end < t->split->n_slices; end++) {
         const char *other = ei_unshelved(slices[end]->path);
         /* NOLINTNEXTLINE(bugprone-not-null-terminated-result): a file name ends with its NUL */
         if (same > 0 && (strncmp(path, other, same) != 0 || strchr(other + same - 1, '=') != NULL))
@@ -178,9 +184,25 @@ static bool put_instant(const struct ei_duck_table *t, const char *value, const 
     return true;
 }
 
+/* The numbers only have to differ within a file. */
+static bool put_place(const struct ei_duck_table *t, const Eider__V1__FileSlice *slice,
+                      const Eider__V1__Column *column, struct ei_buf *sql) {
+    if (ei_input_option(t->in, PLACES) == NULL)
+        return false;
+    if (strcmp(column->name, "eider_file") == 0)
+        ei_buf_sql_string(sql, slice->path);
+    else if (strcmp(column->name, "file_row_number") == 0)
+        ei_buf_printf(sql, "%" PRIu64 " + row_number() OVER ()", slice->begin << 24);
+    else
+        return false;
+    return true;
+}
+
 bool ei_spark_put_constant(const struct ei_duck_table *t, const Eider__V1__FileSlice *slice,
                            const Eider__V1__Column *column, struct ei_buf *sql) {
     struct ei_arena arena = {0};
+    if (put_place(t, slice, column, sql))
+        return true;
     bool of_name =
         strcmp(column->name, FILE_NAME) == 0 && ei_input_option(t->in, FILE_NAME) != NULL;
     bool of_key = is_key(t->in, column->name);

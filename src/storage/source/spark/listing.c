@@ -28,7 +28,7 @@ static int take_sql_options(const struct ei_facts *f, struct ei_buf *out, struct
 }
 
 static int take_spark_options(const struct ei_facts *f, struct ei_buf *out, struct ei_error *e) {
-    static const char *const KNOWN[] = {"options", "filename", NULL};
+    static const char *const KNOWN[] = {"options", "filename", "places", NULL};
     const char *sql = ei_facts_option(f, "options");
     char *text = sql != NULL && *sql == '\'' ? ei_sql_string(&sql) : NULL;
     ei_buf_puts(out, text != NULL ? text : "format=parquet");

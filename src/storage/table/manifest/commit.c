@@ -46,8 +46,10 @@ static int check_base(struct ei_write *w, struct ei_error *e) {
 
 int ei_manifest_begin(struct ei_write *w, struct ei_error *e) {
     w->form = w->base != NULL ? EI_WRITE_APPEND : EI_WRITE_DIRECTORY;
-    w->extension = ei_strdup(".parquet");
-    w->options = ei_strdup("FORMAT parquet, COMPRESSION zstd, COMPRESSION_LEVEL 1");
+    if (w->options == NULL) {
+        w->extension = ei_strdup(".parquet");
+        w->options = ei_strdup("FORMAT parquet, COMPRESSION zstd, COMPRESSION_LEVEL 1");
+    }
     return w->base != NULL && check_base(w, e) != 0 ? -1 : ei_staging_begin(w, e);
 }
 
