@@ -19,6 +19,7 @@ fuzz_targets = {
   'json_walk': [text_dep],
   'parquet_chunks': [text_dep],
   'parquet_scan': [source_dep],
+  'schema': [schema_dep],
   'block': [exchange_dep],
   'frame': [wire_dep],
   'kube': [kube_dep],

@@ -7,6 +7,7 @@ unit_tests = {
   'json_walk': [text_dep],
   'json_files': [source_dep],
   'parquet_scan': [source_dep],
+  'schema': [schema_dep],
   'table': [table_dep],
   'table_facts': [source_dep],
   'table_input': [source_dep],

@@ -52,9 +52,6 @@ static int read_source(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel
         rel->kind = EI_REL_TABLE;
         rel->table.options = ei_decode_options(c, table.body, PB_NAMED_TABLE_OPTIONS);
         rel->table.streaming = streaming;
-        if (!streaming && rel->table.options.count > 0)
-            return ei_spark_fail(c->fail, EI_SPARK_FAIL_UNSUPPORTED,
-                                 "Options of spark.read.table() are not supported");
         return ei_split_name(c, ei_decode_text(c, table.body, PB_NAMED_TABLE_UNPARSED_IDENTIFIER),
                              &rel->table.name);
     }

@@ -128,7 +128,14 @@ int ei_read_snapshot_name(struct ei_compiler *c, const struct ei_rel *table,
     }
     bool travels = ei_property(r.options, "versionAsOf") != NULL ||
                    ei_property(r.options, "timestampAsOf") != NULL;
-    return travels && o->kind != EI_OBJECT_MISSING ? (ei_no_time_travel(c, name), -1) : 1;
+    if (o->kind == EI_OBJECT_MISSING)
+        return 1;
+    if (travels)
+        return ei_no_time_travel(c, name), -1;
+    return r.options.count > 0 && table->has_plan_id && !table->table.streaming
+               ? EI_REFUSE(c, "Options of spark.read.table() are supported only for Delta and "
+                              "Iceberg tables")
+               : 1;
 }
 
 void *ei_no_time_travel(struct ei_compiler *c, struct ei_strings name) {

@@ -155,6 +155,11 @@ static int delta_arguments(struct ei_compiler *c, const struct ei_object *o,
     if (feed && !has_start(*out))
         return EI_REJECT(c, "DELTA_NO_START_FOR_CDC_READ",
                          "No startingVersion or startingTimestamp provided for CDC read.");
+    if (!ei_compiler_flag(c, "spark.databricks.delta.stats.skipping"))
+        add(c, out, "skip_files", "false");
+    if (ei_property(*out, "changes") != NULL &&
+        ei_compiler_flag(c, "spark.databricks.delta.changeDataFeed.timestampOutOfRange.enabled"))
+        add(c, out, "future_timestamps", "true");
     /* Columns may have been renamed since, so Delta shows the schema of the last version. */
     const char *end = ei_property(*out, "ending_version"),
                *mode = ei_property(o->properties, "delta.columnMapping.mode");

@@ -17,13 +17,14 @@
 
 static const struct {
     const char *type, *op, *mirrored;
+    size_t negation;
 } COMPARISONS[] = {
-    {"COMPARE_EQUAL", "=", "="},
-    {"COMPARE_NOTEQUAL", "<>", "<>"},
-    {"COMPARE_LESSTHAN", "<", ">"},
-    {"COMPARE_GREATERTHAN", ">", "<"},
-    {"COMPARE_LESSTHANOREQUALTO", "<=", ">="},
-    {"COMPARE_GREATERTHANOREQUALTO", ">=", "<="},
+    {"COMPARE_EQUAL", "=", "=", 1},
+    {"COMPARE_NOTEQUAL", "<>", "<>", 0},
+    {"COMPARE_LESSTHAN", "<", ">", 5},
+    {"COMPARE_GREATERTHAN", ">", "<", 4},
+    {"COMPARE_LESSTHANOREQUALTO", "<=", ">=", 3},
+    {"COMPARE_GREATERTHANOREQUALTO", ">=", "<=", 2},
 };
 
 #define DEPTH_MAX 64
@@ -34,7 +35,7 @@ static const struct {
     "+ - * / // % || trunc floor ceil round concat lower upper rpad date_add date_trunc last_day " \
     "make_date make_timestamp make_timestamptz epoch_us to_timestamp timezone strptime strftime "  \
     "to_years to_months to_weeks to_days to_hours to_minutes to_seconds to_milliseconds "          \
-    "to_microseconds"
+    "to_microseconds year month day eider_format_instant eider_parse_instant"
 
 /* A SELECT through which the table's rows pass: `item` of its FROM is the table, or the subquery
  * that is the level before. */
@@ -250,17 +251,36 @@ static void add(struct filters *out, struct ei_scan_filter filter) {
     out->items[out->count++] = filter;
 }
 
-/* A comparison of a timestamp's date bounds the timestamp by midnights, of which a day has two when
- * the clocks go back. */
-static void add_days(struct search *s, size_t column, const char *op, const char *constants,
-                     struct filters *out) {
+static struct json_object *argument_of(struct json_object *call, const char *function) {
+    struct json_object *children = ei_tree_get(call, "children");
+    return ei_tree_is(call, "function_name", function) && ei_tree_len(children) == 1
+               ? ei_tree_at(children, 0)
+               : NULL;
+}
+
+/* The first instant of a date. Where the clocks change, a day may have two midnights. */
+static const char *start_of(const struct search *s, const char *day, const char *type,
+                            bool in_utc) {
+    if (in_utc)
+        return ei_arena_printf(s->arena, "make_timestamp%s(epoch_us(%s))",
+                               strcmp(type, "TIMESTAMP") == 0 ? "" : "tz", day);
+    return ei_arena_printf(
+        s->arena, "least(CAST(%s AS %s), CAST(%s - to_microseconds(1) AS %s) + to_microseconds(1))",
+        day, type, day, type);
+}
+
+/* A comparison of a timestamp's date bounds the timestamp. */
+static void add_days(struct search *s, size_t column, bool in_utc, const char *op,
+                     const char *constants, struct filters *out) {
     const char *type = s->input->columns[column]->type;
     s->lossy = true;
-    for (int upper = 0;
-         s->typed && strncmp(type, "TIMESTAMP", strlen("TIMESTAMP")) == 0 && upper < 2; upper++) {
-        const char *bound = ei_arena_printf(
-            s->arena, "CAST(list_%s(CAST([%s] AS DATE[])) + %d AS %s) - INTERVAL %d HOUR",
-            upper ? "max" : "min", constants, upper, type, !upper);
+    if (!s->typed ||
+        (strcmp(type, "TIMESTAMP") != 0 && strcmp(type, "TIMESTAMP WITH TIME ZONE") != 0))
+        return;
+    for (int upper = 0; upper < 2; upper++) {
+        const char *day = ei_arena_printf(s->arena, "list_%s(CAST([%s] AS DATE[])) + %d",
+                                          upper ? "max" : "min", constants, upper);
+        const char *bound = start_of(s, day, type, in_utc);
         if (ei_word_in(op, upper ? "= IN BETWEEN < <=" : "= IN BETWEEN > >="))
             add(out, (struct ei_scan_filter){column, upper ? "<" : ">=", bound, bound});
     }
@@ -271,7 +291,10 @@ static void add_comparison(struct search *s, size_t level, const char *op,
                            struct json_object *const *operands, size_t count, struct filters *out) {
     struct ei_buf value = {0}, constants = {0};
     bool of_day = ei_tree_casts_to(operands[0], "DATE");
-    size_t i = column_of(s, level, of_day ? ei_tree_get(operands[0], "child") : operands[0]);
+    struct json_object *column = of_day ? ei_tree_get(operands[0], "child") : operands[0];
+    struct json_object *in_utc =
+        of_day ? argument_of(argument_of(column, "make_timestamp"), "epoch_us") : NULL;
+    size_t i = column_of(s, level, in_utc != NULL ? in_utc : column);
     bool list = strstr(op, "IN") != NULL, usable = i < s->input->n_columns && count > 1;
     for (size_t k = 1; usable && k < count; k++) {
         struct ei_error ignored;
@@ -286,7 +309,7 @@ static void add_comparison(struct search *s, size_t level, const char *op,
     }
     ei_buf_putc(&value, ')');
     if (usable && of_day)
-        add_days(s, i, op, constants.data, out);
+        add_days(s, i, in_utc != NULL, op, constants.data, out);
     else if (usable)
         add(out,
             (struct ei_scan_filter){i, op, ei_arena_strndup(s->arena, value.data, value.len),
@@ -355,12 +378,33 @@ static void add_alternatives(struct search *s, size_t level, struct json_object 
         add(out, any);
 }
 
+static bool is_value(struct json_object *node) {
+    while (ei_tree_is(node, "class", "CAST") && !ei_tree_flag(node, "try_cast"))
+        node = ei_tree_get(node, "child");
+    return ei_tree_string(node) != NULL || ei_tree_literal(node, "INTEGER") != NULL;
+}
+
+static void add_binary(struct search *s, size_t level, struct json_object *node,
+                       struct filters *out) {
+    bool negated = s->typed && ei_tree_is(node, "type", "OPERATOR_NOT");
+    node = negated ? ei_tree_at(ei_tree_get(node, "children"), 0) : node;
+    struct json_object *left = ei_tree_get(node, "left"), *right = ei_tree_get(node, "right");
+    struct json_object *sides[] = {left, right, left};
+    if (s->typed && !negated && ei_tree_is(node, "type", "COMPARE_NOT_DISTINCT_FROM") &&
+        is_value(right))
+        add_comparison(s, level, "=", sides, 2, out);
+    for (size_t i = 0; i < EI_ARRAY_LEN(COMPARISONS); i++)
+        if (ei_tree_is(node, "type", COMPARISONS[i].type)) {
+            size_t k = negated ? COMPARISONS[i].negation : i;
+            add_comparison(s, level, COMPARISONS[k].op, sides, 2, out);
+            add_comparison(s, level, COMPARISONS[k].mirrored, sides + 1, 2, out);
+        }
+}
+
 /* Appends filters that follow from the condition, which may be NULL. */
 static void find_filters(struct search *s, size_t level, struct json_object *node,
                          struct filters *out) {
     struct json_object *children = ei_tree_get(node, "children"), *first = ei_tree_at(children, 0);
-    struct json_object *left = ei_tree_get(node, "left"), *right = ei_tree_get(node, "right");
-    struct json_object *sides[] = {left, right, left};
     struct json_object *range[] = {ei_tree_get(node, "input"), ei_tree_get(node, "lower"),
                                    ei_tree_get(node, "upper")};
     const char *function = ei_tree_len(children) == 2 ? ei_tree_str(node, "function_name") : "";
@@ -380,11 +424,7 @@ static void find_filters(struct search *s, size_t level, struct json_object *nod
         add_comparison(s, level, "BETWEEN", range, EI_ARRAY_LEN(range), out);
     if (ei_word_in(function, "~~ ^@ starts_with prefix"))
         add_call(s, level, function[0] == '~' ? "LIKE" : "^@", node, out);
-    for (size_t i = 0; i < EI_ARRAY_LEN(COMPARISONS); i++)
-        if (ei_tree_is(node, "type", COMPARISONS[i].type)) {
-            add_comparison(s, level, COMPARISONS[i].op, sides, 2, out);
-            add_comparison(s, level, COMPARISONS[i].mirrored, sides + 1, 2, out);
-        }
+    add_binary(s, level, node, out);
     if (ei_tree_is(node, "class", "OPERATOR") || ei_tree_is_ref(node))
         add_test(s, level, node, out);
     s->lossy |= node != NULL && out->count == before;
