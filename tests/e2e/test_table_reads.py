@@ -342,6 +342,7 @@ def test_the_store_and_s3():
         writer_properties=deltalake.WriterProperties(max_row_group_size=1000),
     )
     ok(CLUSTER, "store", "create")
+    pq.write_table(pa.table({"k": [2500, 9000]}), f"{HOME}/keys.parquet")
     requests = []
     for uri in ("hdfs:///remote", "s3://bucket/remote"):
         ok(CLUSTER, "hadoop", "fs", "-put", path, uri)
@@ -349,7 +350,10 @@ def test_the_store_and_s3():
         requests.clear()
         assert files_of(f"FROM delta_scan('{uri}')") == 10 and not [r for r in requests if "part-" in r], requests
         assert rows(f"SELECT max(id) FROM delta_scan('{uri}') WHERE id > 100") == [(3999,)]
-        assert len({r for r in requests if "part-" in r}) == uri.startswith("s3"), requests
+        join = f"SELECT id FROM delta_scan('{uri}') JOIN '{HOME}/keys.parquet' ON id = k"
+        ok(CLUSTER, "sql", f"COPY ({join}) TO '{uri}.parquet'")
+        assert rows(join) == rows(f"FROM '{uri}.parquet'") == [(2500,)]
+        assert len({r for r in requests if "remote/part-" in r}) == uri.startswith("s3"), requests
         assert rows(f"SELECT count(*), count(DISTINCT noise) FROM delta_scan('{uri}')") == [(4009, 4000)]
 
 

@@ -1,5 +1,6 @@
 /* The life of an attempt, from its assignment to its event. */
 #include "foundation/base/mem.h"
+#include "foundation/wire/probe.h"
 #include "cluster/worker/internal.h"
 #include "foundation/base/condition.h"
 
@@ -218,7 +219,7 @@ static void enter(struct worker *w, struct executor *x, struct attempt *a) {
     a->started_us = ei_now_us();
     a->stage->job->in_executor++;
     ei_executor_run(x, a);
-    if (!ei_worker_is_noop(a))
+    if (!ei_worker_is_noop(a) && !ei_task_is_probe(a->stage->spec, a->split))
         ei_worker_push_running(w, a);
 }
 
@@ -365,6 +366,27 @@ static void finished_failed(struct worker *w, struct attempt *a, const Eider__V1
     free(lost);
 }
 
+static void finished_probe(struct worker *w, struct attempt *a, const Eider__V1__TaskEvent *event) {
+    size_t kept = 0;
+    for (size_t i = 0; i < a->split->n_slices; i++) {
+        Eider__V1__FileSlice *slice = a->split->slices[i];
+        free(slice->summary.data);
+        slice->summary = (ProtobufCBinaryData){0};
+        if (i < event->n_partition_bytes && event->partition_bytes[i] == 0)
+            eider__v1__file_slice__free_unpacked(slice, NULL);
+        else
+            a->split->slices[kept++] = slice;
+    }
+    a->split->n_slices = kept;
+    ei_pool_leave(a);
+    a->stage->job->in_executor--;
+    a->state = ATTEMPT_FETCHING;
+    ei_worker_unshelve(a);
+    ei_worker_shelve(w, a);
+    if (a->inputs_pending == 0)
+        ei_worker_inputs_settled(w, a);
+}
+
 void ei_worker_attempt_finished(struct worker *w, struct attempt *a,
                                 const Eider__V1__TaskEvent *event) {
     Eider__V1__TaskEvent own = *event;
@@ -376,6 +398,11 @@ void ei_worker_attempt_finished(struct worker *w, struct attempt *a,
         return;
     }
     EI_ASSERT(a->state == ATTEMPT_RUNNING);
+    if (event->state == EIDER__V1__TASK_STATE__TASK_DONE &&
+        ei_task_is_probe(a->stage->spec, a->split)) {
+        finished_probe(w, a, event);
+        return;
+    }
     if (ei_delivery_is_under_way(a) ||
         (event->state == EIDER__V1__TASK_STATE__TASK_DONE && ei_delivery_begin(a, event)))
         return;

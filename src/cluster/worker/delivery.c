@@ -105,6 +105,7 @@ void ei_delivery_plan(struct worker *w, struct attempt *a) {
 char *ei_delivery_directory(const struct worker *w, const struct attempt *a) {
     char *parent =
         a->runner != NULL ? ei_strdup(a->runner->directory) : ei_worker_job_path(w, a->stage->job);
+    free(a->delivery->output.local); /* after a probe */
     a->delivery->output.local = ei_asprintf("%s/%" PRIu64 "-%u-%u-%u.out", parent, a->id.job,
                                             a->id.stage, a->id.task, a->id.attempt);
     free(parent);

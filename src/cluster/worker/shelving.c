@@ -1,6 +1,7 @@
 /* What a task needs of files that lie elsewhere is on the shelf before it begins, and stays until
  * it ends. */
 #include "foundation/base/mem.h"
+#include "foundation/wire/probe.h"
 #include "storage/files/shelf.h"
 #include "storage/text/mentions.h"
 #include "cluster/worker/errands.h"
@@ -124,7 +125,8 @@ void ei_worker_shelve(struct worker *w, struct attempt *a) {
                            .unread = ei_calloc(spec->n_whole_splits + 1, sizeof *s->unread)};
     for (size_t i = 0; i < spec->n_tables; i++)
         split = strcmp(spec->tables[i]->name, spec->split_table) == 0 ? spec->tables[i] : split;
-    want_split(s, a->split, split);
+    if (!ei_task_is_probe(spec, a->split))
+        want_split(s, a->split, split);
     for (size_t i = 0; i < EI_MIN(spec->n_whole_splits, spec->n_whole_tables); i++)
         want_split(s, spec->whole_splits[i], spec->whole_tables[i]);
     for (size_t i = 0; spec->records != NULL && i < spec->records->n_files; i++)

@@ -1,5 +1,6 @@
 /* One task on one connection: views over its inputs, the stage's SELECT, one exchange file. */
 #include "foundation/base/mem.h"
+#include "foundation/wire/probe.h"
 #include "storage/source/data_files/data_files.h"
 #include "storage/connector/client.h"
 #include "sql/duck/errors.h"
@@ -208,21 +209,40 @@ static int bind_split(struct task *t, struct bound_table *b, struct ei_error *e)
     return bind_rows(t, b, e);
 }
 
-/* One with the keys of joins waits until their inputs are bound. */
+/* One whose files the keys of joins may exclude waits until their inputs are bound. */
 static int bind_table(struct task *t, const Eider__V1__TableInput *in,
                       const Eider__V1__Split *split, struct ei_error *e) {
     struct bound_table *b = &t->tables[t->table_count++];
     *b = (struct bound_table){.input = in, .split = split};
-    return in->n_join_keys > 0 ? 0 : bind_split(t, b, e);
+    return ei_split_has_summaries(split) ? 0 : bind_split(t, b, e);
+}
+
+static bool is_probe(const struct task *t) {
+    return ei_task_is_probe(t->m->spec, t->m->split);
+}
+
+static void answer_probe(struct run *r, const Eider__V1__Split *needed) {
+    struct ei_map paths = {0};
+    r->partition_count = r->m->split->n_slices;
+    r->partition_bytes = ei_calloc(r->partition_count, sizeof *r->partition_bytes);
+    r->partition_rows = ei_calloc(r->partition_count, sizeof *r->partition_rows);
+    for (size_t i = 0; i < needed->n_slices; i++)
+        (void)ei_map_put(&paths, needed->slices[i]->path, r);
+    for (size_t i = 0; i < r->partition_count; i++)
+        r->partition_bytes[i] = ei_map_get(&paths, r->m->split->slices[i]->path) != NULL;
+    ei_map_release(&paths);
 }
 
 static int bind_narrowed(struct task *t, struct ei_error *e) {
     for (size_t i = t->table_count; i-- > 0;) {
         struct bound_table *b = &t->tables[i];
-        if (b->input->n_join_keys == 0)
+        if (!ei_split_has_summaries(b->split))
             continue;
+        bool probes = b->split == t->m->split && is_probe(t);
         b->split = b->narrowed = ei_split_narrow(t->connection, b->input, b->split);
-        if (stopped(t, e) || bind_split(t, b, e) != 0)
+        if (probes)
+            answer_probe(t->run, b->narrowed);
+        else if (stopped(t, e) || bind_split(t, b, e) != 0)
             return -1;
     }
     return 0;
@@ -589,13 +609,14 @@ static int run_on_connection(struct task *t, bool widely, struct ei_error *e) {
     ei_views_begin(t->connection, t->m->spec->sql);
     const struct ei_python_task user = {t->engine, database_of(t), t->run, open_feed, t};
     struct ei_python *python = NULL;
-    int rc = calls_python(t->m->spec) ? ei_python_open(&user, &python, &t->sql, e) : 0;
+    int rc =
+        calls_python(t->m->spec) && !is_probe(t) ? ei_python_open(&user, &python, &t->sql, e) : 0;
     if (rc == 0)
         rc = bind_inputs(t, e);
     uint64_t cpu_us = ei_thread_cpu_us();
     if (rc == 0 && stopped(t, e)) {
         rc = -1;
-    } else if (rc == 0) {
+    } else if (rc == 0 && !is_probe(t)) {
         bool from_files = t->table_count > 0 && t->tables[0].files != NULL;
         struct ahead *ahead = from_files ? ei_ahead_begin(t->engine, t->m) : NULL;
         rc = t->m->spec->files != NULL ? ei_task_write_files(t->run, t->connection, text_of(t), e)
@@ -651,6 +672,8 @@ static int load_block(void *data, struct kept_block *block, struct ei_error *e) 
 }
 
 static int run_or_recall(struct task *t, struct ei_error *e) {
+    if (is_probe(t))
+        return run_on_connection(t, false, e);
     if (t->m->spec->kernel != NULL)
         return ei_blocks_run(t->engine, t->run, load_block, t, e);
     struct ei_memo *outputs = is_repeatable(t->m->spec) ? t->engine->outputs : NULL;
