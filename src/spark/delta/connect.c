@@ -33,6 +33,10 @@ static int parse_name(struct ei_compiler *c, const char *text, struct ei_strings
     return 0;
 }
 
+static bool exists_as_delta(const struct ei_object *o) {
+    return o->kind != EI_OBJECT_MISSING && ei_is_delta(o);
+}
+
 static int decode_table(struct ei_compiler *c, struct ei_pb m, struct ei_strings *out) {
     struct ei_pb table = ei_pb_message(m, TABLE);
     struct ei_pb_field path;
@@ -41,7 +45,7 @@ static int decode_table(struct ei_compiler *c, struct ei_pb m, struct ei_strings
     else if (parse_name(c, ei_decode_text(c, table, TABLE_NAME), out) != 0)
         return -1;
     const struct ei_object *o = ei_find_table(c, *out);
-    if (o != NULL && !ei_is_delta(o))
+    if (o != NULL && !exists_as_delta(o))
         o = ei_not_delta(c, *out);
     return o != NULL ? 0 : -1;
 }
@@ -56,7 +60,7 @@ static const struct ei_rel *is_delta_table(struct ei_compiler *c, struct ei_pb m
     struct ei_report r = {c, "value?"};
     if (o == NULL)
         return NULL;
-    EI_ROW(&r, ei_flag(ei_is_delta(o)));
+    EI_ROW(&r, ei_flag(exists_as_delta(o)));
     return ei_report_rel(&r);
 }
 
