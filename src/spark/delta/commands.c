@@ -23,11 +23,6 @@ void ei_delta_pass(struct ei_compiler *c, struct ei_spark_command *out, const ch
     EI_APPEND(c, &out->assignments, ((struct ei_assignment){ei_strings_of(c, parameter), value}));
 }
 
-void ei_delta_pass_time(struct ei_compiler *c, struct ei_spark_command *out,
-                        const struct ei_expr *time) {
-    ei_delta_pass(c, out, "timestamp", ei_expr_cast(c, time, EI_TYPE(TIMESTAMP), EI_CAST_ANSI));
-}
-
 void *ei_not_delta(struct ei_compiler *c, struct ei_strings name) {
     return ei_analysis_error(c, "DELTA_MISSING_DELTA_TABLE", "%s is not a Delta table.",
                              ei_quote_parts(c, name));

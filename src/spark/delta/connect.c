@@ -155,7 +155,7 @@ static void pass_as_of(struct ei_compiler *c, struct ei_pb m, uint32_t version,
     if (ei_pb_find(m, version, &f))
         ei_delta_pass(c, out, "version", ei_literal_long(c, (int64_t)f.value));
     else if (ei_pb_find(m, version + 1, &f))
-        ei_delta_pass_time(c, out, ei_literal_string(c, ei_decode_bytes(c, f.body)));
+        ei_delta_pass(c, out, "timestamp", ei_literal_string(c, ei_decode_bytes(c, f.body)));
 }
 
 static int restore(struct ei_compiler *c, struct ei_pb m, struct ei_spark_command *out) {
@@ -246,7 +246,7 @@ static const struct ei_spark_type *parse_type(struct ei_compiler *c, const char 
 }
 
 static int convert(struct ei_compiler *c, struct ei_pb m, struct ei_spark_command *out) {
-    const struct ei_spark_type *keys = EI_TYPE(STRUCT);
+    const struct ei_spark_type *keys = ei_type_struct(c->arena, NULL, 0);
     struct ei_pb_field f;
     out->kind = EI_COMMAND_CONVERT;
     out->extended = true;

@@ -23,8 +23,6 @@ struct ei_strings ei_delta_path_name(struct ei_compiler *c, const char *path); /
 void ei_delta_call(struct ei_spark_command *out, const char *procedure);
 void ei_delta_pass(struct ei_compiler *c, struct ei_spark_command *out, const char *parameter,
                    const struct ei_expr *value);
-void ei_delta_pass_time(struct ei_compiler *c, struct ei_spark_command *out,
-                        const struct ei_expr *time);
 void *ei_not_delta(struct ei_compiler *c, struct ei_strings name);
 
 ei_action_command ei_delta_clone_table, ei_delta_convert_table;

@@ -31,7 +31,7 @@ static bool parse_as_of(struct ei_parser *p, struct ei_spark_command *out) {
     if (ei_accept(p, "VERSION AS OF") || ei_accept(p, "SYSTEM_VERSION AS OF"))
         ei_delta_pass(p->c, out, "version", ei_parse_value(p));
     else if (ei_accept(p, "TIMESTAMP AS OF") || ei_accept(p, "SYSTEM_TIME AS OF"))
-        ei_delta_pass_time(p->c, out, ei_parse_value(p));
+        ei_delta_pass(p->c, out, "timestamp", ei_parse_value(p));
     else if (promised)
         ei_parser_unexpected(p);
     return out->assignments.count > 0;

@@ -304,6 +304,7 @@ static const struct setting SETTINGS[] = {
     HARMLESS(DELTA "merge.materializeSource*", NULL),
     HARMLESS(DELTA "merge.optimize*", NULL),
     HARMLESS(DELTA "merge.repartitionBeforeWrite.enabled", NULL),
+    HARMLESS(DELTA "min*Version", NULL),
     HARMLESS(DELTA "optimize*", NULL),
     HARMLESS(DELTA "preview.enabled", NULL),
     HARMLESS(DELTA "snapshot*", NULL),

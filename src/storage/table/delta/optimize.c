@@ -87,9 +87,10 @@ static int check_filter(struct ei_transaction *t, const struct ei_delta_definiti
         return 0;
     for (size_t i = 0; i < names.count; i++)
         ei_buf_printf(&list, "%s%s", i > 0 ? ", " : "", names.items[i]);
-    return EI_DELTA_REFUSE(
-        e, "%s is no partition column of %s, so WHERE cannot use it; it has [%s]", p->field->name,
-        t->table.name, ei_arena_adopt(&t->memory, ei_buf_steal(&list)));
+    return EI_DELTA_REFUSE(e,
+                           "Predicate references non-partition column '%s'. Only the partition "
+                           "columns may be referenced: [%s]",
+                           p->field->name, ei_arena_adopt(&t->memory, ei_buf_steal(&list)));
 }
 
 static int choose_order(struct plan *p, const struct ei_delta_definition *d, struct ei_error *e) {
@@ -105,12 +106,13 @@ static int choose_order(struct plan *p, const struct ei_delta_definition *d, str
     for (size_t i = 0; i < order.count; i++) {
         const struct ei_field *f = ei_schema_at(&d->schema, order.items[i].path);
         if (f == NULL || f->type >= EI_FIELD_VARIANT || ei_delta_is_partition(d, f))
-            return EI_DELTA_REFUSE(e, "ZORDER BY: %s is %s column of %s",
-                                   ei_path_dotted(&t->memory, order.items[i].path),
-                                   f == NULL                     ? "no"
-                                   : f->type >= EI_FIELD_VARIANT ? "no primitive"
-                                                                 : "a partition",
-                                   t->table.name);
+            return EI_DELTA_REFUSE(
+                e, "%s is %s column. Z-Ordering can only be performed on data columns of %s",
+                ei_path_dotted(&t->memory, order.items[i].path),
+                f == NULL                     ? "no"
+                : f->type >= EI_FIELD_VARIANT ? "no primitive"
+                                              : "a partition",
+                t->table.name);
     }
     /* Which files still hold a dropped column is not in the log. */
     p->all = full || order.count > 0 || (p->purges && ei_delta_is_mapped(d));

@@ -3,6 +3,7 @@
 
 #include "foundation/base/mem.h"
 #include "sql/duck/zones.h"
+#include "sql/runtime/types/type.h"
 
 #include <strings.h>
 
@@ -126,8 +127,8 @@ static int bind_argument(struct ei_transaction *t, const struct ei_field *parame
     if (fits ||
         (argument->value.kind != EI_VALUE_ITEMS && ei_delta_parse(t, p, given, &argument->value)))
         return 0;
-    return EI_DELTA_REFUSE(e, "the argument %s of %s must be a %s, not '%s'", p->name, t->procedure,
-                           ei_field_duck_type(&t->memory, p), given);
+    return EI_DELTA_REFUSE(e, "The provided %s ('%s') cannot be converted to a valid %s", p->name,
+                           given, ei_type_name(&t->memory, ei_field_spark_type(&t->memory, p)));
 }
 
 int ei_delta_procedure_bind(struct ei_transaction *t, struct ei_error *e) {
