@@ -34,10 +34,10 @@ static void use_record(struct ei_arena *a, json_object *record) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    struct ei_thrift_input in = {{.data = (char *)(uintptr_t)data, .len = size}};
+    struct ei_tbinary_input in = {{.data = (char *)(uintptr_t)data, .len = size}};
     struct ei_arena a = {0};
     struct ei_options settings;
-    struct ei_thrift value;
+    struct ei_tbinary value;
     struct ei_error e;
     const char *text = ei_arena_strndup(&a, (const char *)data, size);
     if (ei_catalog_url_is_known(text)) {
@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                                            &settings, &e);
     }
     use_record(&a, ei_doc_parse(text, size));
-    if (ei_thrift_read_struct(&a, &in, &value, &e) == 1)
+    if (ei_tbinary_read_struct(&a, &in, &value, &e) == 1)
         use_record(&a, ei_hive_from_thrift(EI_HIVE_TABLE, &value));
     ei_arena_release(&a);
     return 0;

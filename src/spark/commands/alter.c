@@ -228,7 +228,7 @@ int ei_alter_columns(struct ei_compiler *c, const struct ei_spark_command *comma
         return -1;
     if (command->kind == EI_COMMAND_ADD_COLUMNS && l.table->location != NULL &&
         only_appends(command))
-        return ei_redefine_external(c, l.table, deed);
+        return (l.table->attached != NULL ? redefine : ei_redefine_external)(c, l.table, deed);
     return l.rewrites ? rewrite(&l, rows, deed) : redefine(c, l.table, deed);
 }
 

@@ -3,6 +3,7 @@
 
 #include "foundation/base/mem.h"
 #include "spark/decode/decode.h"
+#include "sql/statement/partitions.h"
 
 #include <string.h>
 
@@ -82,6 +83,9 @@ static int decode_statement(struct ei_compiler *c, const struct ei_pb_field *cal
     case PB_CATALOG_CREATE_DATABASE:
         out->if_not_exists = ei_pb_number(call->body, PB_CREATE_DATABASE_IF_NOT_EXISTS, 0) != 0;
         out->properties = ei_decode_options(c, call->body, PB_CREATE_DATABASE_PROPERTIES);
+        break;
+    case PB_CATALOG_RECOVER_PARTITIONS:
+        out->key = EI_REPAIR_TABLE;
         break;
     case PB_CATALOG_DROP_DATABASE:
         out->cascade = ei_pb_number(call->body, PB_DROP_DATABASE_CASCADE, 0) != 0;

@@ -6,6 +6,7 @@
 #include "foundation/model/shelf.h"
 #include "spark/emit/emit.h"
 #include "spark/io/connectors.h"
+#include "spark/commands/metastore.h"
 
 #include <string.h>
 #include <strings.h>
@@ -215,7 +216,8 @@ static int check_same_format(struct ei_compiler *c, const struct ei_object *o, c
     if (o->kind == EI_OBJECT_MANAGED && (o->format == NULL || !is_stored(c, format) ||
                                          ei_compiler_setting_is(c, AS_PARQUET, "true")))
         return check_managed_format(c, o, format);
-    if (o->format == NULL || ei_file_format_find(o->format) == ei_file_format_find(format))
+    if (o->format == NULL || (o->hive && strcasecmp(format, "hive") == 0) ||
+        ei_file_format_find(o->format) == ei_file_format_find(format))
         return 0;
     return EI_REFUSE(c, "The format \"%s\" is not that of the table %s, which is \"%s\"", format,
                      ei_object_title(c, o), o->format);
@@ -232,6 +234,8 @@ static int create(struct ei_compiler *c, struct ei_object *o, bool replace,
         rows = rows != NULL ? rows : no_rows(c, o->columns);
         return rows != NULL ? ei_create_remote(c, o, replace, rows, deed) : -1;
     }
+    if (ei_in_metastore(o))
+        return ei_metastore_create(c, o, replace, rows, deed);
     if (choose_format(c, o) != 0)
         return -1;
     int exists = rows == NULL && o->location != NULL ? ei_io_path_exists(c, o->location) : 0;
@@ -252,6 +256,9 @@ static int take_clauses(struct ei_compiler *c, const struct ei_spark_command *co
                         struct ei_object *o) {
     struct ei_file_options parsed;
     const char *location = command->location;
+    if (command->key != NULL && !ei_in_metastore(o))
+        return EI_REFUSE(c, "Hive's ROW FORMAT is not supported outside a metastore: write USING "
+                            "csv OPTIONS (...)");
     o->columns = command->columns;
     o->partition_by = command->partition_by;
     o->format = command->format;
@@ -276,7 +283,7 @@ static int take_clauses(struct ei_compiler *c, const struct ei_spark_command *co
     if (location == NULL)
         return 0;
     o->location = ei_io_absolute_path(c, ei_io_given_path(c, location));
-    if (ei_format_is_open(ei_new_format(c, o, o->format)))
+    if (ei_format_is_open(ei_new_format(c, o, o->format)) || ei_in_metastore(o))
         return 0;
     o->layout = ei_io_options(c, o->format, true, o->options, &parsed);
     return o->layout != NULL ? 0 : -1;
@@ -357,6 +364,8 @@ int ei_save_table(struct ei_compiler *c, struct ei_strings name, const struct ei
         return go;
     o->format = save->format;
     o->partition_by = save->keys;
+    if (ei_in_metastore(o))
+        o->options = save->given;
     o->properties = save->properties;
     o->location = save->path != NULL ? ei_io_absolute_path(c, save->path) : NULL;
     o->layout = save->path != NULL || o->attached == NULL ? save->options : NULL;

@@ -69,7 +69,10 @@ static void describe_details(struct ei_report *r, const struct ei_object *o) {
     detail(r, "Owner", o->owner);
     detail(r, "Type", ei_object_type(o));
     if (o->kind != EI_OBJECT_VIEW)
-        detail(r, "Provider", o->format != NULL ? o->format : "parquet");
+        detail(r, "Provider",
+               o->hive && o->attached != NULL ? "hive"
+               : o->format != NULL            ? o->format
+                                              : "parquet");
     detail(r, "Comment", o->comment);
     if (o->kind == EI_OBJECT_VIEW) {
         detail(r, "View Text", o->text != NULL ? o->text : o->source);

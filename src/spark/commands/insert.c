@@ -5,6 +5,7 @@
 #include "spark/emit/emit.h"
 #include "sql/runtime/files/layout.h"
 #include "spark/functions/coercion.h"
+#include "spark/commands/metastore.h"
 
 #include <string.h>
 #include <strings.h>
@@ -219,6 +220,8 @@ int ei_insert_rows(struct ei_compiler *c, struct ei_object *o, const struct ei_s
         (rows = adapt(c, o, names, save->by_name, rows)) == NULL)
         return -1;
     now.dynamic_overwrite |= o->hive && !rows->streaming;
+    if (ei_in_metastore(o))
+        return ei_metastore_insert(c, o, save, now.dynamic_overwrite, rows, deed);
     if (o->kind == EI_OBJECT_EXTERNAL)
         return into_files(c, o, save, &now, rows, deed);
     if (save->mode == EI_SAVE_ADD) {
@@ -382,6 +385,11 @@ static int insert_one(struct ei_compiler *c, const struct ei_spark_command *comm
     if (rows == NULL ||
         (save.options = ei_io_options(c, "parquet", true, (struct ei_options){0}, &now)) == NULL)
         return -1;
+    if (ei_in_metastore(o) && !command->evolves)
+        return ei_insert_rows(c, o, &save, names, rows, deed) == 0
+                   ? ei_partition_values(c, o, command->partition,
+                                         &deed->statements[deed->count - 1].commit.options)
+                   : -1;
     size_t fixed = 0;
     for (size_t i = 0; i < o->partition_by.count; i++)
         fixed += static_key(c, command->partition, o->partition_by.items[i]) != NULL;

@@ -5,6 +5,7 @@
 #include "foundation/base/map.h"
 #include "spark/delta/delta.h"
 #include "spark/emit/emit.h"
+#include "spark/commands/metastore.h"
 
 #include <strings.h>
 #include <string.h>
@@ -220,6 +221,8 @@ int ei_run_command(struct ei_compiler *c, const struct ei_spark_command *command
     }
     struct ei_spark_deed *made = ei_arena_calloc(c->arena, 1, sizeof *made);
     int rc = ei_run_remote(c, command, made);
+    if (rc == 1)
+        rc = ei_run_in_metastore(c, command, made);
     if ((rc == 1 ? COMMANDS[command->kind].act(c, command, made) : rc) != 0)
         return -1;
     for (; command != NULL && changes_rows(command->kind); command = command->next)

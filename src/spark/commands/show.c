@@ -5,6 +5,7 @@
 #include "foundation/base/map.h"
 #include "foundation/base/mem.h"
 #include "spark/functions/catalog.h"
+#include "spark/commands/metastore.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -317,6 +318,9 @@ const struct ei_rel *ei_show_of_table(struct ei_compiler *c,
     const struct ei_rel *rows = o != NULL ? ei_read_object(c, o) : NULL;
     if (rows == NULL)
         return NULL;
+    if (command->kind == EI_COMMAND_SHOW_PARTITIONS && ei_in_metastore(o) &&
+        o->definition->metastore.partitions)
+        return ei_metastore_partitions(c, o, command->partition);
     if (command->kind == EI_COMMAND_SHOW_PARTITIONS)
         return show_partitions(c, o, rows, command->partition);
     for (size_t i = 0; i < o->columns.count; i++)

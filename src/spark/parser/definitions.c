@@ -1,5 +1,6 @@
 /* CREATE, ALTER, DROP, COMMENT and DECLARE. */
 #include "spark/parser/parser.h"
+#include "sql/statement/partitions.h"
 
 #include <string.h>
 
@@ -165,6 +166,24 @@ static bool parse_layout(struct ei_parser *p) {
     return true;
 }
 
+/* What follows ROW FORMAT DELIMITED becomes the parameters of Hive's text format. */
+static void parse_row_format(struct ei_parser *p, struct ei_spark_command *out) {
+    static const struct ei_option CLAUSES[] = {
+        {"FIELDS TERMINATED BY", "field.delim"},
+        {"COLLECTION ITEMS TERMINATED BY", "colelction.delim"}, /* sic */
+        {"MAP KEYS TERMINATED BY", "mapkey.delim"},
+        {"LINES TERMINATED BY", "line.delim"},
+        {"NULL DEFINED AS", "serialization.null.format"}};
+    out->key = "ROW FORMAT";
+    out->stored_as = true;
+    for (size_t i = 0; i < sizeof CLAUSES / sizeof *CLAUSES; i++)
+        if (ei_accept(p, CLAUSES[i].key))
+            EI_APPEND(p->c, &out->options,
+                      ((struct ei_option){CLAUSES[i].value, ei_parse_string(p)}));
+    if (ei_sees(p, "ESCAPED BY"))
+        ei_parser_refuse(p, "ESCAPED BY in a ROW FORMAT");
+}
+
 static void parse_clauses(struct ei_parser *p, struct ei_spark_command *out) {
     for (;;) {
         out->stored_as |= ei_sees(p, "STORED AS");
@@ -181,6 +200,8 @@ static void parse_clauses(struct ei_parser *p, struct ei_spark_command *out) {
             out->location = ei_parse_string(p);
         else if (ei_accept(p, "PARTITIONED BY"))
             parse_partition_columns(p, out);
+        else if (ei_accept(p, "ROW FORMAT DELIMITED"))
+            parse_row_format(p, out);
         else if (ei_sees(p, "ROW FORMAT") || ei_sees(p, "SKEWED BY") || ei_sees(p, "STORED BY"))
             ei_parser_refuse(p, ei_format(p->c, "Hive's %s %s (write USING csv OPTIONS (...))",
                                           p->at->key, p->at[1].key));
@@ -420,6 +441,21 @@ static void parse_dropped_partitions(struct ei_parser *p, struct ei_spark_comman
     (void)ei_accept(p, "PURGE");
 }
 
+/* Outside a metastore a partition exists as soon as it has rows, so there this only refreshes. */
+static void parse_added_partitions(struct ei_parser *p, struct ei_spark_command *out) {
+    out->kind = EI_COMMAND_REFRESH;
+    out->key = EI_ADD_PARTITION;
+    out->if_not_exists = ei_accept(p, "IF NOT EXISTS");
+    while (ei_sees(p, "PARTITION (")) {
+        out->partition = ei_parse_partition(p);
+        out->location = ei_accept(p, "LOCATION") ? ei_parse_string(p) : NULL;
+        if (ei_sees(p, "PARTITION ("))
+            out = out->next = ei_arena_calloc(p->c->arena, 1, sizeof *out);
+    }
+    if (!ei_at_end(p))
+        ei_parser_refuse(p, ei_format(p->c, "ALTER TABLE ... ADD with %s", p->at->text));
+}
+
 static void parse_table_change(struct ei_parser *p, struct ei_spark_command *out) {
     if (ei_parse_metadata_change(p, out))
         return;
@@ -436,15 +472,16 @@ static void parse_table_change(struct ei_parser *p, struct ei_spark_command *out
         (void)ei_accept(p, "COLUMN");
         parse_changed_columns(p, out, EI_COMMAND_ALTER_COLUMNS, parse_column_change);
     } else if (ei_sees(p, "DROP PARTITION") || ei_sees(p, "DROP IF EXISTS PARTITION")) {
-        p->at += ei_sees(p, "DROP IF") ? 3 : 1;
+        out->key = EI_DROP_PARTITION;
+        out->if_exists = ei_sees(p, "DROP IF");
+        p->at += out->if_exists ? 3 : 1;
         parse_dropped_partitions(p, out);
-    } else if (ei_accept(p, "ADD IF NOT EXISTS") || ei_accept(p, "ADD")) {
-        out->kind = EI_COMMAND_REFRESH; /* a partition exists as soon as it has rows */
-        while (ei_sees(p, "PARTITION ("))
-            out->partition = ei_parse_partition(p);
-        if (!ei_at_end(p))
-            ei_parser_refuse(p, ei_format(p->c, "ALTER TABLE ... ADD with %s", p->at->text));
-    } else if (ei_accept(p, "RECOVER PARTITIONS") || parse_layout(p)) {
+    } else if (ei_accept(p, "ADD")) {
+        parse_added_partitions(p, out);
+    } else if (ei_accept(p, "RECOVER PARTITIONS")) {
+        out->kind = EI_COMMAND_REFRESH;
+        out->key = EI_REPAIR_TABLE;
+    } else if (parse_layout(p)) {
         out->kind = EI_COMMAND_REFRESH;
     } else if (ei_sees(p, "PARTITION")) {
         ei_parser_refuse(p, "Renaming or moving a partition (use UPDATE on a managed table)");

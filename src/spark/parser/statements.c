@@ -5,6 +5,7 @@
 #include "foundation/base/mem.h"
 #include "spark/analyze/analyze.h"
 #include "spark/tree/seams.h"
+#include "sql/statement/partitions.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -160,10 +161,14 @@ static void parse_refresh(struct ei_parser *p, struct ei_spark_command *out) {
 static void parse_repair(struct ei_parser *p, struct ei_spark_command *out) {
     (void)ei_accept(p, "REPAIR");
     out->needs_partitions = true;
-    if (ei_sees(p, "TABLE"))
-        parse_refresh(p, out);
-    else
-        ei_parser_unexpected(p);
+    out->kind = EI_COMMAND_REFRESH;
+    out->key = EI_REPAIR_TABLE;
+    ei_expect(p, "TABLE");
+    out->name = ei_parse_dotted_name(p);
+    if (ei_token_in(p->at, "ADD DROP SYNC")) {
+        out->text = ei_advance(p)->key;
+        ei_expect(p, "PARTITIONS");
+    }
 }
 
 static void parse_truncate(struct ei_parser *p, struct ei_spark_command *out) {

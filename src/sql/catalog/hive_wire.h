@@ -11,16 +11,17 @@
 struct ei_hive_field {
     int16_t id;
     const char *name;
-    enum ei_thrift_type type;
+    enum ei_tbinary_type type;
     const struct ei_hive_field *fields;
 };
 extern const struct ei_hive_field EI_HIVE_DATABASE[], EI_HIVE_TABLE[], EI_HIVE_PARTITION[];
 
 /* The fields that the list lacks are kept in the object, so a record can be altered and sent back
  * whole. */
-json_object *ei_hive_from_thrift(const struct ei_hive_field *fields, const struct ei_thrift *value);
+json_object *ei_hive_from_thrift(const struct ei_hive_field *fields,
+                                 const struct ei_tbinary *value);
 /* It borrows the object's texts. */
-struct ei_thrift ei_hive_to_thrift(struct ei_arena *a, const struct ei_hive_field *fields,
-                                   json_object *object);
+struct ei_tbinary ei_hive_to_thrift(struct ei_arena *a, const struct ei_hive_field *fields,
+                                    json_object *object);
 
 #endif

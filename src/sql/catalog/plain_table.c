@@ -43,9 +43,8 @@ bool ei_partition_matches(const struct ei_table_definition *d, struct ei_strings
     for (size_t i = 0; i < values.count; i++) {
         const char *wanted = ei_property(spec, d->partition_by.items[i]), *value = values.items[i];
         /* month=01 is the partition of the number 1. */
-        const char *padding =
-            strstr(ei_definition_column(d, d->partition_by.items[i])->type, "INT") != NULL ? "0"
-                                                                                           : "";
+        const struct ei_table_column *column = ei_definition_column(d, d->partition_by.items[i]);
+        const char *padding = column != NULL && strstr(column->type, "INT") != NULL ? "0" : "";
         if (wanted != NULL &&
             strcmp(wanted + strspn(wanted, padding), value + strspn(value, padding)) != 0)
             return false;

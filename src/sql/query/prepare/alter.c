@@ -46,7 +46,7 @@ static int redefine(struct change *c) {
     for (size_t i = 0; i < old->columns.count; i++)
         EI_LIST_ADD(a, &columns,
                     ((struct ei_option){old->columns.items[i].name, old->columns.items[i].type}));
-    if (old->kind == EI_DEFINITION_MANAGED)
+    if (ei_table_is_own(old))
         ei_definition_fit(a, c->definition, columns);
     return store(c);
 }
@@ -134,7 +134,7 @@ static int change_columns(const struct change *c) {
     const struct ei_statement_alter *alter = &c->s->alter;
     struct ei_table_column *column = ei_definition_column(c->definition, alter->column.name);
     bool adds = alter->action == EI_ALTER_ADD_COLUMN;
-    if (c->definition->kind != EI_DEFINITION_MANAGED)
+    if (!ei_table_is_own(c->definition))
         return ei_fail(c->e, EI_UNSUPPORTED,
                        "the columns of %s cannot be changed, because it is no managed table",
                        c->table->key);

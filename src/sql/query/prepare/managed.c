@@ -149,7 +149,7 @@ static int open_part(const struct ei_prepare_input *in, const char *name,
     const struct ei_table_definition *d;
     if (ei_table_catalog_find(ei_masters_catalog(in), table, &d, e) != 0)
         return -1;
-    if (d == NULL || d->kind != EI_DEFINITION_MANAGED)
+    if (d == NULL || !ei_table_is_own(d))
         return 0;
     struct ei_table_files files = {0};
     *table_out = d;

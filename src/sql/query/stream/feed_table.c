@@ -24,7 +24,7 @@ static int refresh(struct ei_feed *f, struct ei_error *e) {
     in.arena = &arena;
     if (rc == 0)
         rc = ei_table_catalog_find(ei_masters_catalog(&in), t->name, &d, e);
-    if (rc == 0 && (d == NULL || d->kind != EI_DEFINITION_MANAGED))
+    if (rc == 0 && (d == NULL || !ei_table_is_own(d)))
         rc = ei_fail(
             e, d == NULL ? EI_NOT_FOUND : EI_UNSUPPORTED,
             "there is no managed table \"%s\": other tables are read as streams by their files",

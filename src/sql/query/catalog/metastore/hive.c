@@ -21,12 +21,12 @@ enum { LOCK_EXCLUSIVE = 3, LOCK_ON_TABLE = 2, LOCK_ACQUIRED = 1, LOCK_WAITING = 
 
 /* clang-format off */
 #define FIELDS(...) (const struct ei_hive_field[]){__VA_ARGS__, {0}}
-#define STRING(id, name) {id, name, EI_THRIFT_STRING}
-#define STRUCT(id, name, fields) {id, name, EI_THRIFT_STRUCT, fields}
+#define STRING(id, name) {id, name, EI_TBINARY_STRING}
+#define STRUCT(id, name, fields) {id, name, EI_TBINARY_STRUCT, fields}
 #define INNER(id, ...) STRUCT(id, "", FIELDS(__VA_ARGS__))
-#define LIST(id, name, fields) {id, name, EI_THRIFT_LIST, fields}
+#define LIST(id, name, fields) {id, name, EI_TBINARY_LIST, fields}
 #define DATABASE STRING(1, "DatabaseName")
-#define LOCK_ID {1, "Lock", EI_THRIFT_I64}
+#define LOCK_ID {1, "Lock", EI_TBINARY_I64}
 
 static const struct method {
     const char *operation, *name;
@@ -46,22 +46,22 @@ static const struct method {
      FIELDS(INNER(0, LIST(1, "TableList", EI_HIVE_TABLE)))},
     {"CreateTable", "create_table", "EIMN", FIELDS(STRUCT(1, "TableInput", EI_HIVE_TABLE))},
     {"UpdateTable", "alter_table_with_environment_context", "IM",
-     FIELDS(DATABASE, STRING(2, "Name"), STRUCT(3, "TableInput", EI_HIVE_TABLE), INNER(4, {1, "Hive.Context", EI_THRIFT_MAP}))},
-    {"DeleteTable", "drop_table", "NM", FIELDS(DATABASE, STRING(2, "Name"), {3, "Hive.DeleteData", EI_THRIFT_BOOL})},
+     FIELDS(DATABASE, STRING(2, "Name"), STRUCT(3, "TableInput", EI_HIVE_TABLE), INNER(4, {1, "Hive.Context", EI_TBINARY_MAP}))},
+    {"DeleteTable", "drop_table", "NM", FIELDS(DATABASE, STRING(2, "Name"), {3, "Hive.DeleteData", EI_TBINARY_BOOL})},
     {"GetPartitionNames", "get_partition_names", "MM", FIELDS(DATABASE, STRING(2, "TableName")), FIELDS(LIST(0, "Names", NULL))},
     {"GetPartitions", "get_partitions_by_names", "MN", FIELDS(DATABASE, STRING(2, "TableName"), LIST(3, "Names", NULL)),
      FIELDS(LIST(0, "Partitions", EI_HIVE_PARTITION))},
     {"BatchCreatePartition", "add_partitions_req", "IEM",
      FIELDS(INNER(1, DATABASE, STRING(2, "TableName"), LIST(3, "PartitionInputList", EI_HIVE_PARTITION),
-                  {4, "Hive.IfNotExists", EI_THRIFT_BOOL}))},
+                  {4, "Hive.IfNotExists", EI_TBINARY_BOOL}))},
     {"DeletePartition", "drop_partition", "NM", FIELDS(DATABASE, STRING(2, "TableName"), LIST(3, "PartitionValues", NULL))},
     {"SetUser", "set_ugi", "I", FIELDS(STRING(1, "User"), LIST(2, "Groups", NULL))},
     {"Lock", "lock", "II",
-     FIELDS(INNER(1, LIST(1, "Components", FIELDS({1, "Type", EI_THRIFT_I32}, {2, "Level", EI_THRIFT_I32},
+     FIELDS(INNER(1, LIST(1, "Components", FIELDS({1, "Type", EI_TBINARY_I32}, {2, "Level", EI_TBINARY_I32},
                                                   STRING(3, "DatabaseName"), STRING(4, "Name"))),
                   STRING(3, "User"), STRING(4, "Host"))),
-     FIELDS(INNER(0, LOCK_ID, {2, "State", EI_THRIFT_I32}))},
-    {"GetLock", "check_lock", "III", FIELDS(INNER(1, LOCK_ID)), FIELDS(INNER(0, LOCK_ID, {2, "State", EI_THRIFT_I32}))},
+     FIELDS(INNER(0, LOCK_ID, {2, "State", EI_TBINARY_I32}))},
+    {"GetLock", "check_lock", "III", FIELDS(INNER(1, LOCK_ID)), FIELDS(INNER(0, LOCK_ID, {2, "State", EI_TBINARY_I32}))},
     {"Unlock", "unlock", "NI", FIELDS(INNER(1, LOCK_ID))},
 };
 /* clang-format on */
@@ -87,10 +87,10 @@ static int receive(void *data, struct ei_buf *bytes, struct ei_error *e) {
     return n > 0 ? 0 : ei_fail(e, EI_IO, "the metastore has closed the connection");
 }
 
-static int transmit(int fd, const struct ei_thrift_message *m, struct ei_error *e) {
+static int transmit(int fd, const struct ei_tbinary_message *m, struct ei_error *e) {
     struct ei_buf bytes = {0};
     ssize_t n = 0;
-    ei_thrift_write_message(m, &bytes);
+    ei_tbinary_write_message(m, &bytes);
     for (size_t sent = 0; n >= 0 && sent < bytes.len; sent += (size_t)n)
         n = is_ready(fd, POLLOUT) ? send(fd, bytes.data + sent, bytes.len - sent, MSG_NOSIGNAL)
                                   : -1;
@@ -100,19 +100,19 @@ static int transmit(int fd, const struct ei_thrift_message *m, struct ei_error *
 }
 
 /* A MetaException may come after the change was made. */
-static int check_reply(const struct method *m, const struct ei_thrift_message *reply,
+static int check_reply(const struct method *m, const struct ei_tbinary_message *reply,
                        struct ei_error *e) {
-    const struct ei_thrift *failure = reply->kind != EI_THRIFT_REPLY ? &reply->body : NULL;
+    const struct ei_tbinary *failure = reply->kind != EI_TBINARY_REPLY ? &reply->body : NULL;
     char kind = 'M';
     for (size_t i = 0; failure == NULL && i < reply->body.count; i++) {
-        const struct ei_thrift *field = &reply->body.items[i];
+        const struct ei_tbinary *field = &reply->body.items[i];
         failure = field->id != 0 ? field : NULL;
         if (field->id > 0 && (size_t)field->id <= strlen(m->exceptions))
             kind = m->exceptions[field->id - 1];
     }
     if (failure == NULL)
         return 0;
-    const struct ei_thrift *message = ei_thrift_member(failure, 1, EI_THRIFT_STRING);
+    const struct ei_tbinary *message = ei_tbinary_member(failure, 1, EI_TBINARY_STRING);
     const char *text = message != NULL ? message->text : "it gives no reason";
     (void)ei_fail(e,
                   kind == 'N'   ? EI_NOT_FOUND
@@ -130,13 +130,13 @@ static int exchange(struct ei_external *x, const char *operation, json_object *r
     struct ei_arena arena = {0};
     while (strcmp(m->operation, operation) != 0)
         m++;
-    struct ei_thrift_message message = {
-        EI_THRIFT_CALL, m->name, 0,
+    struct ei_tbinary_message message = {
+        EI_TBINARY_CALL, m->name, 0,
         ei_hive_to_thrift(&arena, m->arguments != NULL ? m->arguments : NONE, request)};
-    struct ei_thrift_input input = {.more = receive, .data = &x->socket};
+    struct ei_tbinary_input input = {.more = receive, .data = &x->socket};
     int rc = transmit(x->socket, &message, e) != 0
                  ? -1
-                 : ei_thrift_read_message(&arena, &input, &message, e) != 1;
+                 : ei_tbinary_read_message(&arena, &input, &message, e) != 1;
     if (rc != 0) {
         (void)close(x->socket);
         x->socket = -1;

@@ -171,7 +171,13 @@ static int change_database(struct ei_external *x, const struct ei_catalog_change
     ei_doc_set(record, "Parameters", NULL);
     ei_doc_add_options(ei_doc_object(record, "Parameters"), d->properties);
     ei_doc_set(request, "DatabaseInput", json_object_get(record));
-    return call(x, creates ? "CreateDatabase" : "UpdateDatabase", request, NULL, e);
+    int rc = call(x, creates ? "CreateDatabase" : "UpdateDatabase", request, NULL, e);
+    if (rc == 0 && !creates && is_hive(x) && (rc = fetch(x, NULL, name, &record, e)) == 0 &&
+        strcmp(ei_doc_text(record, "Description"),
+               ei_doc_text(request, "DatabaseInput.Description")) != 0)
+        return ei_fail(e, EI_UNSUPPORTED,
+                       "the metastore has kept the old comment of %s, as Hive 2 always does", name);
+    return rc;
 }
 
 /* ---- tables ---- */

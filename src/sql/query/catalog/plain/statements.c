@@ -6,12 +6,17 @@
 #include "sql/query/prepare/columns.h"
 #include "sql/runtime/files/options.h"
 #include "sql/statement/partitions.h"
+#include "sql/catalog/settings.h"
 
 #include <strings.h>
 
 static bool is_plain(const struct ei_table_definition *d) {
     return d != NULL && d->name.catalog != NULL && d->kind <= EI_DEFINITION_MANAGED &&
            !ei_definition_has_snapshots(d);
+}
+
+static bool is_detached(const struct ei_prepare_input *in) {
+    return in->submitted && in->holders == NULL;
 }
 
 static int open_table(struct ei_plain_table *t, enum ei_action action, bool writes,
@@ -124,7 +129,7 @@ static int plan_copy(const struct ei_plain_table *t, struct ei_binder *b,
     struct ei_options settings = {0};
     struct ei_storage storage;
     const char *names = "";
-    if (t->in->submitted || t->in->writer.id != NULL)
+    if (is_detached(t->in) || t->in->writer.id != NULL)
         return ei_fail(e, EI_UNSUPPORTED,
                        "a stream or a submitted job cannot write to %s, which is a table of plain "
                        "files: use Delta or Iceberg",
@@ -148,7 +153,12 @@ static int plan_copy(const struct ei_plain_table *t, struct ei_binder *b,
                  .mode = EI_COPY_APPEND,
                  .partition_by = t->d->partition_by,
                  .spark_options = ei_plain_write_options(a, t->d, settings)}};
-    return ei_define(t->in, b, &copy, out, e);
+    /* Like a rewrite, it is committed by this gateway, and never repeated by another. */
+    struct ei_prepare_input own = *t->in;
+    own.submitted = false;
+    if (own.rewrite->table == NULL)
+        own.rewrite->table = ei_strdup(t->d->key);
+    return ei_define(&own, b, &copy, out, e);
 }
 
 static int insert(struct ei_plain_table *t, struct ei_binder *b, const struct ei_statement *s,
@@ -190,7 +200,7 @@ int ei_plain_statement(const struct ei_prepare_input *in, struct ei_binder *b,
         return 1;
     if (s->kind == EI_STATEMENT_INSERT)
         return insert(&t, b, s, out, e);
-    if (in->submitted)
+    if (is_detached(in))
         return ei_fail(e, EI_INVALID, "this statement cannot be submitted as a job");
     out->has_rows = true;
     return open_table(&t, procedure == 0 ? EI_MAY_SELECT : EI_MAY_CHANGE, false, e) == 0
@@ -229,6 +239,25 @@ static int arrange_columns(struct ei_arena *a, struct ei_table_definition *d, st
     for (size_t i = 0; i < all.count; i++)
         all.items[i].type = ei_type_duck(a, ei_catalog_column_type(a, &all.items[i]));
     return 0;
+}
+
+static int take_clauses(const struct ei_prepare_input *in, const struct ei_statement *s,
+                        struct ei_table_definition *d, struct ei_error *e) {
+    if (d->location != NULL)
+        d->location = ei_catalog_path(
+            in->arena, ei_arena_adopt(in->arena, ei_path_absolute(d->location, in->directory)));
+    for (size_t i = 0; i < s->commit.changes.count; i++) {
+        const struct ei_metadata_change *change = &s->commit.changes.items[i];
+        if (change->kind != EI_CHANGE_ADD_PARTITION ||
+            change->terms.items[0].transform != EI_TRANSFORM_IDENTITY)
+            return ei_fail(
+                e, EI_UNSUPPORTED,
+                "a table of plain files can only be partitioned by columns: use Iceberg");
+        EI_LIST_ADD(in->arena, &d->partition_by, change->terms.items[0].path.items[0]);
+    }
+    return s->query != NULL || d->columns.count > 0
+               ? 0
+               : ei_fail(e, EI_INVALID, "the table %s needs columns or a query", s->name);
 }
 
 static int check_place(const struct ei_plain_table *t, const struct ei_statement *s,
@@ -272,6 +301,8 @@ int ei_plain_create(const struct ei_prepare_input *in, struct ei_binder *b,
         return ei_fail(e, EI_UNSUPPORTED,
                        "the format %s is not supported for a table in the catalog %s", format,
                        t.catalog->name);
+    if (take_clauses(in, s, d, e) != 0)
+        return -1;
     int rc = ei_prepare_schema(in, b, ei_statement_rows(in->arena, s), &columns, e);
     ei_definition_fit_schema(in->arena, d, &columns);
     ei_plan_schema_release(&columns);
