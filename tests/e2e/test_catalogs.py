@@ -1,0 +1,219 @@
+"""External catalogs, against small servers of this process. tests/clients/test_catalogs.py has the real ones."""
+
+import glob
+import os
+import pathlib
+
+import catalog_checks as checks
+import other_stores
+import spark_session
+from catalog_checks import ICEBERG, Session, catalog
+from catalog_mocks import Glue, LossyProxy, RestCatalog
+from harness import temporary
+
+spark_session.enter_client_python()
+CLUSTER = None
+STORE = other_stores.OtherStores()
+# The cluster's own keys are wrong, so only those of a catalog reach the store.
+os.environ.update(STORE.environment, AWS_SECRET_ACCESS_KEY="wrong", EIDER_REMOTE_RETRY_MS="200")
+
+
+def rows(sql):
+    return [list(row) for row in CLUSTER.sql(sql).rows]
+
+
+def refuses(sql, words, env=None):
+    done = CLUSTER.cli("sql", sql, env=env)
+    assert done.returncode != 0 and words in done.stderr, (sql, done.stdout, done.stderr)
+
+
+def test_rest():
+    server = RestCatalog(temporary())
+    proxy = LossyProxy(server.server_port)
+    s = Session(
+        catalog(
+            "lake",
+            ICEBERG,
+            {
+                "type": "rest",
+                "uri": f"http://127.0.0.1:{proxy.port}",
+                "credential": server.CREDENTIAL,
+                "table-default.team": "a",
+            },
+        )
+    )
+    checks.check_databases(s, "lake", nested=True)
+    server.token = "second-token"
+    checks.check_table(s, "")
+    assert server.logins == 2, server.logins
+    s.gives("SHOW TBLPROPERTIES orders ('team')", ("team", "a"))
+    checks.check_commits(s, proxy, b"add-snapshot")
+    with proxy.losing(b"assert-create"):
+        s.run("CREATE TABLE copied AS SELECT id FROM orders")
+    s.run("CREATE OR REPLACE TABLE copied AS SELECT id + 1 AS next FROM copied")
+    s.gives("SELECT next FROM copied", 2, 4)
+    with proxy.losing(b"DELETE "):
+        s.run("DROP TABLE copied")
+    assert "4711" not in str(s.rows("SET"))
+    s.spark.conf.set("spark.sql.catalog.lake.credential", "etl:mistyped")
+    assert "mistyped" not in s.refuses("SELECT * FROM orders", "OAuth")
+
+
+def test_connection_with_vended_credentials():
+    server = RestCatalog(
+        "s3://bucket/lake",
+        {
+            "s3.endpoint": STORE.environment["AWS_ENDPOINT_URL"],
+            "s3.access-key-id": other_stores.KEY,
+            "s3.secret-access-key": other_stores.SECRET,
+        },
+        lambda uri, data: STORE.objects.update({uri.removeprefix("s3://bucket/"): data}),
+    )
+    secret = server.CREDENTIAL.split(":")[1]
+    for statement in (
+        f"CREATE CONNECTION shared 'iceberg+http://etl@127.0.0.1:{server.server_port}' PASSWORD SECRET '{secret}'",
+        "CREATE DATABASE shared.a",
+        "CREATE DATABASE shared.a.b",
+        "CREATE TABLE shared.a.b.t AS SELECT 1 AS id",
+        "UPDATE shared.a.b.t SET id = 2",
+    ):
+        CLUSTER.sql(statement)
+    assert rows("SELECT t.id FROM shared.a.b.t") == [[2]] and rows("SHOW DATABASES IN shared.a") == [["a.b"]]
+    done = CLUSTER.cli("sql", "-o", "csv", "USE shared.a.b; SHOW TABLES; FROM t")
+    assert done.stdout.split() == ["name", "t", "id", "2"], done
+    Session({"spark.sql.defaultCatalog": "shared"}).gives("SELECT id, current_catalog() FROM a.b.t", (2, "shared"))
+    refuses("COPY (SELECT 1) TO 's3://bucket/beside.csv'", "403")
+    assert server.sources == {"127.255.255.254"}, "the gateway's connections must identify nobody"
+
+    ann, _ = CLUSTER.person("ann")
+    refuses("FROM shared.a.b.t", "GRANT", ann)
+    CLUSTER.sql("GRANT SELECT ON CONNECTION shared TO ann")
+    done = CLUSTER.cli("sql", "FROM shared.a.b.t", env=ann)
+    assert done.returncode == 0, done
+    for statement in (
+        "INSERT INTO shared.a.b.t VALUES (3)",
+        "DROP TABLE shared.a.b.t",
+        "CREATE DATABASE shared.c",
+        "CREATE TABLE shared.a.u (id INT)",
+        "ALTER TABLE shared.a.b.t RENAME TO u",
+    ):
+        refuses(statement, "GRANT", ann)
+    refuses(
+        f"CREATE CONNECTION own 'glue://us-east-1?glue.endpoint=http://127.0.0.1:{server.server_port}'; SHOW DATABASES IN own",
+        "glue.access-key-id",
+        ann,
+    )
+
+    shown = str([rows("EXPLAIN FROM shared.a.b.t"), rows("SHOW CONNECTIONS"), CLUSTER.rest("GET", "/v1/jobs")]).encode()
+    kept = [
+        p
+        for p in pathlib.Path(CLUSTER.directory).rglob("*")
+        if p.is_file() and ("master" in str(p) or p.suffix == ".log")
+    ]
+    for text in (secret, server.token, other_stores.SECRET):
+        assert kept and not any(text.encode() in data for data in [shown, *(p.read_bytes() for p in kept)]), text
+    CLUSTER.sql(f"CREATE CONNECTION metastore 'thrift://127.0.0.1:{server.server_port}'")
+    assert CLUSTER.cli("auth", "hosts", "none").returncode == 0
+    try:
+        refuses("FROM shared.a.b.t", "eider auth hosts")
+        refuses("SHOW TABLES IN metastore", "eider auth hosts")
+    finally:
+        assert CLUSTER.cli("auth", "hosts", "any").returncode == 0
+
+
+def test_hadoop():
+    home = temporary()
+    s = Session(
+        {
+            **catalog("local", ICEBERG, {"type": "hadoop", "warehouse": "file://" + home}),
+            **catalog(
+                "spark_catalog", "org.apache.iceberg.spark.SparkSessionCatalog", {"type": "hadoop", "warehouse": home}
+            ),
+        }
+    )
+    s.run("CREATE TABLE frozen USING iceberg AS SELECT 1 AS id", "CREATE TABLE usual AS SELECT 2 AS id")
+    s.gives("SELECT * FROM frozen, usual, local.default.frozen", (1, 2, 1))
+    assert {"frozen", "usual"} <= {t.name for t in s.catalog.listTables()} and os.listdir(home + "/default") == [
+        "frozen"
+    ]
+    checks.check_databases(s, "local", nested=True, properties=False)
+    s.refuses("ALTER TABLE local.default.frozen RENAME TO thawed", "renaming")
+
+
+def glue_session(port):
+    s = Session(
+        {
+            "spark.hadoop.hive.metastore.client.factory.class": "com.amazonaws.glue.catalog.metastore.AWSGlueDataCatalogHiveClientFactory",
+            "spark.hadoop.aws.glue.endpoint": f"http://127.0.0.1:{port}",
+            "spark.sql.warehouse.dir": temporary(),
+        }
+    )
+    checks.check_databases(s, "spark_catalog")
+    return s
+
+
+def test_iceberg_in_a_metastore():
+    proxy = LossyProxy(Glue().server_port)
+    left = glob.glob(
+        checks.check_commits(glue_session(proxy.port), proxy, b"UpdateTable") + "/**/*.parquet", recursive=True
+    )
+    assert not left, left
+
+
+def test_plain_tables_in_a_metastore():
+    server = Glue()
+    s = glue_session(server.server_port)
+    checks.check_partitions(s)
+    checks.check_hive_text(s)
+    s.run("CREATE TABLE t (id INT) PARTITIONED BY (day DATE) STORED AS PARQUET")
+    for statement in (
+        f"CREATE CONNECTION glue 'glue://us-east-1?glue.endpoint=http://127.0.0.1:{server.server_port}'",
+        "INSERT INTO glue.one.t (day, id) VALUES ('2026-01-01', 1), ('2026-01-02', 2)",
+        "ALTER TABLE glue.one.t DROP PARTITION (day = '2026-01-01')",
+        "MSCK REPAIR TABLE glue.one.t SYNC PARTITIONS",
+    ):
+        CLUSTER.sql(statement)
+    assert rows("SHOW PARTITIONS glue.one.t") == [["day=2026-01-02"]] and rows("SELECT id FROM glue.one.t") == [[2]]
+    server.tables["one"]["t"]["StorageDescriptor"]["BucketColumns"] = ["id"]
+    s.refuses("INSERT INTO t VALUES (3, NULL)", "buckets")
+    server.tables["one"]["t"]["Parameters"]["transactional"] = "true"
+    s.refuses("SELECT * FROM t", "transactional")
+
+
+def test_own_catalog_follows_other_engines():
+    import deltalake
+    import pyarrow
+
+    s, home = Session({}), temporary()
+    deltalake.write_deltalake(home, pyarrow.table({"id": [1]}))
+    s.refuses(f"CREATE TABLE outside (other INT) USING delta LOCATION '{home}'", "other columns")
+    s.run(f"CREATE TABLE outside USING delta LOCATION '{home}'")
+    deltalake.write_deltalake(home, pyarrow.table({"id": [2], "more": ["b"]}), mode="append", schema_mode="merge")
+    assert rows("FROM outside ORDER BY id") == [[1, None], [2, "b"]] and s.detail("outside", "Type") == "EXTERNAL"
+    s.run(
+        "DROP TABLE outside",
+        f"CREATE DATABASE placed LOCATION '{home}/placed'",
+        "CREATE TABLE placed.t USING delta AS SELECT 5 AS id",
+    )
+    s.gives(f"SELECT id FROM delta.`{home}`", 1, 2)
+    s.gives(f"SELECT id FROM delta.`{s.detail('placed.t', 'Location')}`", 5)
+    assert s.detail("placed.t", "Location").startswith(home + "/placed/")
+
+
+def test_refusals():
+    uri = f"http://127.0.0.1:{STORE.server_port}"
+    for settings, words in [
+        (catalog("c", ICEBERG, {"type": "nessie"}), "nessie"),
+        (catalog("c", "com.example.Catalog", {}), "com.example.Catalog"),
+        (catalog("c", ICEBERG, {"type": "rest"}), "spark.sql.catalog.c.uri"),
+        (catalog("c", ICEBERG, {"type": "rest", "uri": uri, "s3.sse.type": "kms"}), "spark.sql.catalog.c.s3.sse.type"),
+        (catalog("c", ICEBERG, {"type": "glue", "client.assume-role.arn": "x"}), "client.assume-role.arn"),
+        ({"hive.metastore.uris": uri.replace("http", "thrift"), "hive.metastore.sasl.enabled": "true"}, "sasl.enabled"),
+        ({"spark.sql.defaultCatalog": "missing"}, "CATALOG_NOT_FOUND"),
+    ]:
+        Session(settings).refuses("SHOW TABLES IN c.d", words)
+    refuses(f"CREATE CONNECTION c 'iceberg+{uri}?token=abc'", "PASSWORD")
+    refuses("CREATE TABLE wrong (n INT DEFAULT 'x')", "DEFAULT of column n")
+
+
+spark_session.main(globals())
