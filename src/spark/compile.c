@@ -85,9 +85,9 @@ static int add_files(struct ei_compiler *c, const struct ei_rel *rel, struct ei_
             return -1;
         if (rel->kind != EI_REL_SCAN || !rel->scan.of_files)
             continue;
-        const struct ei_spark_scan *found = ei_need_rows(
-            c, ei_format(c, "SELECT DISTINCT " EI_FILE_URI_SQL ", '' FROM %s ORDER BY 1",
-                         rel->scan.from));
+        const struct ei_spark_scan *found =
+            ei_need_rows(c, ei_format(c, "SELECT DISTINCT %s, '' FROM %s ORDER BY 1",
+                                      ei_emit_scan_file(rel), rel->scan.from));
         if (found == NULL)
             return -1;
         for (size_t i = 0; i < found->count; i++)

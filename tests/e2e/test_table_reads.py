@@ -275,6 +275,22 @@ def test_versions_and_changes():
     assert "ignoreMissingFiles" in error_of(spark.read.option("ignoreMissingFiles", True).table("versions").collect)
 
 
+def test_cached_rows_and_damaged_files():
+    path = delta("cached", values(0, 10), values(10, 20), configuration={"delta.enableDeletionVectors": "true"})
+    ok(CLUSTER, "sql", f"CREATE TABLE cached USING delta LOCATION '{path}'; CACHE TABLE cached")
+    for deleted in range(3):
+        assert rows("SELECT min(id) FROM cached") == [(deleted,)]
+        ok(CLUSTER, "sql", f"DELETE FROM cached WHERE id = {deleted}")
+    assert "as plain files" in CLUSTER.error("CREATE EXTERNAL TABLE raw AS FROM cached")[1]
+    assert connect().sql("SELECT _metadata.* FROM cached WHERE id = 4").first().row_index == 4
+    for pattern, where in (("part-*", "true"), ("deletion_vector*", "id < 10")):
+        damaged = max(glob.glob(f"{path}/**/{pattern}", recursive=True), key=os.path.getmtime)
+        with open(damaged, "r+b") as file:
+            file.seek(4)
+            file.write(b"\xff" * 30)
+        assert damaged in CLUSTER.error(f"SELECT sum(id) FROM delta_scan('{path}') WHERE {where}")[1]
+
+
 def test_a_stream_takes_each_row_once():
     path, spark = delta("stream", values(0, 60), partition_by=["p"]), connect()
 

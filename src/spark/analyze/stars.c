@@ -94,6 +94,13 @@ static int fields_of(struct ei_compiler *c, const struct ei_expr *star, struct e
     const struct ei_rel *input = c->analysis->scope->input;
     const struct ei_expr *of = NULL;
     int rc = input != NULL ? ei_match_column(c, input, star->ref.parts, &of) : 1;
+    struct ei_attribute metadata;
+    size_t place;
+    if (rc == 1 && (rc = ei_find_metadata_column(c, c->analysis->scope, star->ref.parts, &metadata,
+                                                 &place)) == 0) {
+        of = ei_expr_column(c, &metadata);
+        rc = place + 1 < star->ref.parts.count;
+    }
     if (rc == 1)
         (void)ei_analysis_error(c, "CANNOT_RESOLVE_STAR_EXPAND",
                                 "Cannot resolve %s.*: it is neither a table nor a struct here",

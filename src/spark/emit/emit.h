@@ -4,9 +4,9 @@
 
 #include "spark/tree/rel.h"
 
-/* The file of a row, in a scan with `of_files`. */
-#define EI_FILE_URI_SQL                                                                            \
-    "(CASE WHEN starts_with(filename, '/') THEN 'file://' ELSE '' END || filename)"
+/* The file of a row, in a scan with `of_files`. A last item of its `sql` that belongs to no column
+ * takes the place of `filename`. */
+const char *ei_emit_scan_file(const struct ei_rel *scan);
 
 /* One SELECT. With `named`, its columns have Spark's names instead of their ids. */
 const char *ei_emit_query(struct ei_compiler *c, const struct ei_rel *rel, bool named);

@@ -24,10 +24,17 @@ static bool looks_like_an_id(const char *sql) {
     return false;
 }
 
+const char *ei_emit_scan_file(const struct ei_rel *scan) {
+    const struct ei_strings sql = scan->scan.sql;
+    return sql.count > scan->columns.count + scan->scan.metadata.count
+               ? sql.items[sql.count - 1]
+               : "(CASE WHEN starts_with(filename, '/') THEN 'file://' ELSE '' END || filename)";
+}
+
 static int scan(struct ei_compiler *c, const struct ei_rel *rel, struct ei_block *b) {
     bool confusable = false;
     *b = (struct ei_block){.rel = rel, .from = rel->scan.from};
-    b->file = rel->scan.of_files ? EI_FILE_URI_SQL : NULL;
+    b->file = rel->scan.of_files ? ei_emit_scan_file(rel) : NULL;
     for (size_t i = 0; i < rel->columns.count; i++) {
         ei_slot_set(c, rel->columns.items[i].id, rel->scan.sql.items[i], EI_SLOT_PLAIN);
         confusable |= looks_like_an_id(rel->scan.sql.items[i]);

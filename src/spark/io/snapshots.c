@@ -54,6 +54,8 @@ static const struct rule DELTA[] = {
 static const struct rule ICEBERG[] = {
     {"versionAsOf", "version", ANY},
     {"snapshot-id", "version", ANY},
+    {"snapshotId", "version", ANY}, /* these two as in Sail */
+    {"ref", "version", ANY},
     {"branch", "version", ANY},
     {"tag", "version", ANY},
     {"timestampAsOf", "timestamp", ANY},
@@ -204,6 +206,15 @@ static void add_column(struct ei_compiler *c, struct ei_rel *scan, struct ei_att
     EI_APPEND(c, &scan->scan.sql, sql);
 }
 
+/* As a URI. */
+static const char *delta_file(struct ei_compiler *c) {
+    const char *path = hidden(EI_HIDDEN_STORED_PATH);
+    return ei_format(c,
+                     "(CASE WHEN starts_with(%s, '/') THEN 'file:' ELSE '' END || "
+                     "replace(replace(%s, '%%', '%%25'), ' ', '%%20'))",
+                     path, path);
+}
+
 static void add_delta_metadata(struct ei_compiler *c, const struct ei_object *o,
                                struct ei_rel *scan) {
     bool tracked = is_true(o->properties, "delta.enableRowTracking");
@@ -216,8 +227,7 @@ static void add_delta_metadata(struct ei_compiler *c, const struct ei_object *o,
         tracked ? ", row_id BIGINT NOT NULL, base_row_id BIGINT NOT NULL, "
                   "default_row_commit_version BIGINT NOT NULL, row_commit_version BIGINT NOT NULL"
                 : "");
-    const char *path = hidden(EI_HIDDEN_STORED_PATH), *bytes = hidden(EI_HIDDEN_FILE_BYTES);
-    const char *uri = ei_format(c, "replace(replace(%s, '%%', '%%25'), ' ', '%%20')", path);
+    const char *uri = delta_file(c), *bytes = hidden(EI_HIDDEN_FILE_BYTES);
     const char *lineage = ei_format(c,
                                     ", row_id := %s, base_row_id := %s, default_row_commit_version "
                                     ":= %s, row_commit_version := %s",
@@ -227,13 +237,11 @@ static void add_delta_metadata(struct ei_compiler *c, const struct ei_object *o,
         c, scan, &scan->scan.metadata, "_metadata",
         ei_type_keep(c->arena, ei_spark_ddl_parse(c->arena, ddl)), false,
         ei_format(c,
-                  "struct_pack(file_path := CASE WHEN starts_with(%s, '/') THEN 'file:' ELSE '' "
-                  "END || %s, "
-                  "file_name := parse_filename(%s), file_size := %s, file_block_start := CAST(0 AS "
-                  "BIGINT), "
+                  "struct_pack(file_path := %s, file_name := parse_filename(%s), "
+                  "file_size := %s, file_block_start := CAST(0 AS BIGINT), "
                   "file_block_length := %s, file_modification_time := %s, row_index := %s%s)",
-                  path, uri, uri, bytes, bytes, hidden(EI_HIDDEN_FILE_TIME),
-                  hidden(EI_HIDDEN_POSITION), tracked ? lineage : ""));
+                  uri, uri, bytes, bytes, hidden(EI_HIDDEN_FILE_TIME), hidden(EI_HIDDEN_POSITION),
+                  tracked ? lineage : ""));
 }
 
 static void add_iceberg_metadata(struct ei_compiler *c, struct ei_rel *scan) {
@@ -277,6 +285,9 @@ static struct ei_rel *scan_of(struct ei_compiler *c, const char *call, bool with
         const struct ei_spark_type stored = ei_spark_type_read(c->arena, found->types[i]);
         if (!ei_type_stored_alike(&stored, t)) /* UUIDs and nanoseconds */
             sql = ei_format(c, "CAST(%s AS %s)", sql, ei_type_duck(c->arena, t));
+        const struct ei_spark_type *declared = ei_declared_type(c, t, t->metadata);
+        if (declared->padded) /* Spark may store a CHAR(n) without its blanks */
+            sql = ei_format(c, "(%s || repeat(' ', %u - length(%s)))", sql, declared->length, sql);
         if (t->next != NULL || strcmp(t->name, hidden(EI_HIDDEN_PARTITION)) != 0) {
             add_column(c, scan, &scan->columns, t->name, t, !t->required, sql);
             scan->columns.items[i].metadata = t->metadata;
@@ -284,7 +295,6 @@ static struct ei_rel *scan_of(struct ei_compiler *c, const char *call, bool with
             add_column(c, scan, &scan->scan.metadata, "_partition", t, true, sql);
         }
     }
-    scan->scan.of_files = ei_schema_field(&schema, hidden(EI_HIDDEN_PATH)) == NULL;
     return scan;
 }
 
@@ -315,12 +325,12 @@ const struct ei_rel *ei_read_snapshot(struct ei_compiler *c, const struct ei_obj
         return NULL;
     if (changelog && scan->columns.count > 3)
         as_changelog(c, scan);
-    else if (metadata != NULL)
-        scan->scan.of_files = false;
-    else if (delta)
+    else if (metadata == NULL && delta)
         add_delta_metadata(c, o, scan);
-    else
+    else if (metadata == NULL)
         add_iceberg_metadata(c, scan);
+    scan->scan.of_files = metadata == NULL;
+    EI_APPEND(c, &scan->scan.sql, delta ? delta_file(c) : hidden(EI_HIDDEN_STORED_PATH));
     if (streaming)
         scan->scan.from = ei_format(c, "stream(%s)", scan->scan.from);
     scan->streaming = streaming;

@@ -125,6 +125,8 @@ static bool replace_fd(struct ei_buf *b, const char **at, const struct ei_duck_t
 
 void ei_duck_table_explain(const struct ei_duck_table *t, struct ei_error *e) {
     const struct ei_slice_file *named = NULL;
+    if (t->explain != NULL)
+        t->explain(t, e);
     for (size_t i = 0; i < t->copy_count && named == NULL; i++) {
         char name[64];
         int n = snprintf(name, sizeof name, EI_SLICE_FD_PATH "%d", t->copies[i].fd);

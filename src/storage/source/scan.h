@@ -30,8 +30,10 @@ struct ei_duck_table {
     const bool *wanted;      /* during open: see ei_duck_bind_columns; else NULL */
 
     struct ei_buf sql;
-    bool is_users_sql;                           /* it must not see the other tables of the stage */
-    void *state;                                 /* the source's own */
+    bool is_users_sql; /* it must not see the other tables of the stage */
+    void *state;       /* the source's own */
+    /* Optional: adds what the source knows to the error of a statement. */
+    void (*explain)(const struct ei_duck_table *t, struct ei_error *e);
     atomic_uint_fast64_t rows, bytes, malformed; /* read so far */
 
     /* Kept by the functions below. */

@@ -80,6 +80,10 @@ static int load(const struct ei_prepare_input *in, duckdb_connection *c,
                 struct ei_error *e) {
     struct ei_table_files files;
     struct ei_buf list = {0};
+    if (ei_format_is_open(d->format)) /* its files alone are not its rows: see scans.h */
+        return ei_fail(e, EI_INVALID,
+                       "a %s table cannot be read as plain files: define a view over it",
+                       d->format);
     int rc = ei_table_plan_files(s, NULL, &files, e);
     for (size_t i = 0; i < files.count; i++)
         if (only == NULL || ei_map_get(only, name_of(&files.items[i])) != NULL) {

@@ -10,7 +10,13 @@
 struct state {
     struct ei_arena arena;
     struct ei_data_scan scan;
+    struct ei_field_list wanted;
 };
+
+static void explain(const struct ei_duck_table *t, struct ei_error *e) {
+    const struct state *state = t->state;
+    ei_data_name_damaged(t->c, &state->scan, state->wanted, e);
+}
 
 static int open_files(struct ei_duck_table *t, struct ei_error *e) {
     struct state *state = t->state = ei_calloc(1, sizeof *state);
@@ -32,6 +38,8 @@ static int open_files(struct ei_duck_table *t, struct ei_error *e) {
     native = native && ei_data_open_native(t, s, wanted);
     if (!native && ei_data_select(s, wanted, &t->sql, e) != 0)
         return -1;
+    state->wanted = wanted;
+    t->explain = native ? NULL : explain;
     for (size_t i = 0; i < s->count; i++) {
         t->rows += native ? 0 : s->items[i].end_row - s->items[i].first_row;
         t->bytes += t->split->slices[i]->bytes;

@@ -87,8 +87,9 @@ static int apply_vectors(struct ei_arena *a, struct ei_data_file *f, struct ei_e
 struct join {
     const struct ei_table_delete *kind;
     struct ei_data_scan data, deletes;
-    struct ei_map numbers; /* of the delete files, by path */
-    struct ei_map pairs;   /* that apply: the data file's number << 32 | the delete file's */
+    struct ei_field_list columns; /* that are read */
+    struct ei_map numbers;        /* of the delete files, by path */
+    struct ei_map pairs;          /* that apply: the data file's number << 32 | the delete file's */
 };
 
 static const struct ei_field ORDINAL = {"eider_ordinal", EI_FIELD_LONG, EI_ORDINAL_ID};
@@ -135,8 +136,9 @@ static const char *position_query(struct join *j, struct ei_error *e) {
     struct ei_field columns[] = {ORDINAL, {"file_path", EI_FIELD_STRING}, {"pos", EI_FIELD_LONG}};
     struct ei_buf sql = {0};
     j->deletes.mapping.by_id = false;
-    const char *deletes =
-        select_of(&j->deletes, (struct ei_field_list){columns, EI_ARRAY_LEN(columns)}, e);
+    for (size_t i = 0; i < EI_ARRAY_LEN(columns); i++)
+        EI_LIST_ADD(j->data.arena, &j->columns, columns[i]);
+    const char *deletes = select_of(&j->deletes, j->columns, e);
     if (deletes == NULL || deletes[0] == '\0')
         return deletes;
     ei_buf_printf(&sql, "SELECT CAST(n AS BIGINT), pos, eider_ordinal FROM (%s) JOIN (VALUES ",
@@ -152,10 +154,9 @@ static const char *equality_query(struct join *j, struct ei_error *e) {
     struct ei_arena *a = j->data.arena;
     const struct ei_field dropped = {.children = j->data.mapping.dropped},
                           *path[EI_FIELD_DEPTH_MAX];
-    struct ei_field_list columns = {0};
     const char *names = "n, pos", *on = "true";
-    EI_LIST_ADD(a, &columns, ORDINAL);
-    EI_LIST_ADD(a, &columns, ei_hidden_field(EI_HIDDEN_POSITION));
+    EI_LIST_ADD(a, &j->columns, ORDINAL);
+    EI_LIST_ADD(a, &j->columns, ei_hidden_field(EI_HIDDEN_POSITION));
     for (size_t i = 0; i < j->kind->equality_count; i++) {
         int32_t id = j->kind->equality_ids[i];
         size_t depth = ei_schema_path(&j->data.columns, id, path);
@@ -170,10 +171,10 @@ static const char *equality_query(struct join *j, struct ei_error *e) {
         for (size_t k = 1; k < depth; k++)
             key = ei_arena_printf(a, "%s.%s", key, ei_quoted_name(a, path[k]->name));
         on = ei_arena_printf(a, "%s AND d.%s IS NOT DISTINCT FROM x.%s", on, key, key);
-        EI_LIST_ADD(a, &columns, *path[0]);
+        EI_LIST_ADD(a, &j->columns, *path[0]);
     }
-    const char *data = select_of(&j->data, columns, e);
-    const char *deletes = data != NULL ? select_of(&j->deletes, columns, e) : NULL;
+    const char *data = select_of(&j->data, j->columns, e);
+    const char *deletes = data != NULL ? select_of(&j->deletes, j->columns, e) : NULL;
     if (deletes == NULL || deletes[0] == '\0')
         return deletes;
     return ei_arena_printf(a, "SELECT d.n, d.pos, x.n FROM (%s) AS d(%s) JOIN (%s) AS x(%s) ON %s",
@@ -200,6 +201,10 @@ static int apply_files(duckdb_connection c, const struct ei_data_scan *s,
     int rc = sql == NULL      ? -1
              : sql[0] == '\0' ? 0
                               : ei_duck_each_row(c, sql, &result, mark_match, &j, e);
+    if (rc != 0) {
+        ei_data_name_damaged(c, &j.deletes, j.columns, e);
+        ei_data_name_damaged(c, &j.data, j.columns, e);
+    }
     ei_map_release(&j.numbers);
     ei_map_release(&j.pairs);
     return rc;

@@ -71,6 +71,11 @@ bool ei_data_is_julian(const struct ei_data_scan *s, const struct ei_pq_footer *
 int ei_data_select(const struct ei_data_scan *s, struct ei_field_list columns, struct ei_buf *sql,
                    struct ei_error *e);
 
+/* DuckDB does not say which file has a damaged page. After such an error, this reads each one
+ * alone. */
+void ei_data_name_damaged(duckdb_connection c, const struct ei_data_scan *s,
+                          struct ei_field_list columns, struct ei_error *e);
+
 /* ---- native.c: ei_pq_open for them ---- */
 bool ei_data_open_native(struct ei_duck_table *t, const struct ei_data_scan *s,
                          struct ei_field_list columns);

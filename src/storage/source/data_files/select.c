@@ -5,6 +5,7 @@
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
 #include "foundation/model/shelf.h"
+#include "sql/duck/errors.h"
 #include "storage/source/spark/parquet_types.h"
 
 #include <errno.h>
@@ -345,4 +346,22 @@ int ei_data_select(const struct ei_data_scan *s, struct ei_field_list columns, s
     rc = rc == 0 ? put_group(&g, columns, sql, e) : -1;
     ei_pq_footer_release(&g.footer);
     return rc;
+}
+
+void ei_data_name_damaged(duckdb_connection c, const struct ei_data_scan *s,
+                          struct ei_field_list columns, struct ei_error *e) {
+    struct ei_error why = {0};
+    for (size_t i = 0;
+         e->condition == EI_CONDITION_FILE_DAMAGED && why.code == EI_OK && i < s->count; i++) {
+        const struct ei_data_scan one = {s->arena, s->columns, s->mapping, &s->items[i], 1};
+        const char *path = ei_unshelved(one.items->path);
+        struct ei_buf sql = {0};
+        if (ei_data_select(&one, columns, &sql, &why) == 0 && sql.len > 0 &&
+            ei_duck_run(
+                c, ei_arena_printf(s->arena, "SELECT max(hash(COLUMNS(*))) FROM (%s)", sql.data),
+                &why) != 0 &&
+            why.condition == e->condition && strstr(e->text, path) == NULL)
+            (void)ei_wrap(e, "the file %s is damaged", path);
+        ei_buf_release(&sql);
+    }
 }
