@@ -1,4 +1,4 @@
-/* Calls of DuckDB's readers of files in a text that DuckDB is to bind. Each becomes a call with a
+/* Calls of readers of files in a text that DuckDB is to bind. Each becomes a call with a
  * number, eider_in(1     ), of a macro over an empty table with the columns that
  * were found: the files are not opened once more, a type that is wider than DuckDB's first guess
  * stays so, and each place in the text stays where it was. */
@@ -54,9 +54,9 @@ static int replace_call(struct calls *c, struct json_object *node, struct json_o
     const struct ei_plan_relation *relation = NULL;
     size_t at = json_object_get_uint64(json_object_object_get(node, "query_location"));
     const struct ei_source *source = ei_source_of_function(name);
-    bool of_duckdb = source != NULL && source->parameters == NULL && source->find_files == NULL &&
-                     source->input != EI_SOURCE_NO_FILES;
-    if (!of_duckdb || at >= strlen(c->text) || strlen(name) < strlen(MACRO) ||
+    bool of_files =
+        source != NULL && source->find_files == NULL && source->input != EI_SOURCE_NO_FILES;
+    if (!of_files || at >= strlen(c->text) || strlen(name) < strlen(MACRO) ||
         strncasecmp(c->text + at, name, strlen(name)) != 0)
         return 0;
     const char *open = ei_sql_space(c->text + at + strlen(name)), *end = open;
