@@ -27,7 +27,8 @@ VALUES = {
     "day": "date_add(DATE'1001-01-01', int(id * 201))",
     "ts": "timestamp_millis((id - 2500) * 9876543211)", "ntz": "cast(timestamp_millis(id * 1001) AS timestamp_ntz)",
     "a": "array(named_struct('x', id, 'y', array(1.5, 2.5)))", "m": "map('k', id)"}
-BINARY_VALUES = {"raw": "unhex(md5(string(id)))", "holes": "array(array(id, NULL), NULL, array())"}
+BINARY_VALUES = {"raw": "unhex(md5(string(id)))", "holes": "array(array(id, NULL), NULL, array())",
+                 "ym": "make_ym_interval(0, int(id))", "dt": "make_dt_interval(int(id))"}
 FILTERS = ("id = 3456", "d > 900", "dec BETWEEN 31 AND 32", "s >= '02999ü'", "day < DATE'1500-01-01'",
            "ts > TIMESTAMP'2200-01-01'", "sh IS NULL", "b AND f > 300", "w = 'none'")
 XML_TYPES = (
@@ -108,8 +109,7 @@ def content(pattern):
 
 
 def test_orc_both_ways():
-    intervals = {"ym": "make_ym_interval(0, int(id))", "dt": "make_dt_interval(int(id))"}
-    exchange("orc", ("zstd", "none", "zlib", "snappy", "lzo", "lz4"), {**VALUES, **BINARY_VALUES, **intervals}, FILTERS,
+    exchange("orc", ("zstd", "none", "zlib", "snappy", "lzo", "lz4"), {**VALUES, **BINARY_VALUES}, FILTERS,
              **{"orc.row.index.stride": 1000, "orc.compress.size": 4096})
 
 

@@ -156,7 +156,8 @@ def read_with(spark):
     assert tuple(spark.read.format("avro").schema("s string, x int").load(f"{HOME}/table/k=1").first()) == ("k=1", None)
     assert "positionalFieldMatching" in error_of(
         lambda: reader.option("positionalFieldMatching", "true").load(f"{HOME}/table").count())
-    assert "avro" in error_of(lambda: frame.write.format("avro").save(f"{HOME}/out"))
+    frame.write.format("avro").save(f"{HOME}/out")
+    assert connect().read.format("avro").load(f"{HOME}/out").count() == frame.count()
 
 
 def convert_with(spark):

@@ -131,6 +131,8 @@ def test_orc_schemas():
     hive = write_orc(f"{home}/000000_0", {"_col0": [7], "_col1": ["1.5"]})
     assert rows(spark.read.schema("a string, b double, c int").orc(hive)) == [("7", 1.5, None)]
     assert CLUSTER.sql(f"SELECT b FROM read_orc('{hive}', columns := 'a INT, b STRING')").rows == [("1.5",)]
+    both = CLUSTER.sql(f"FROM read_orc('{hive}') a, read_orc('{home}/t/y=1/a.orc') b")
+    assert both.columns == ["_col0", "_col1", "n", "s", "y"]
     acid = dict.fromkeys("operation originalTransaction bucket rowId currentTransaction row".split(), [0])
     assert "Hive ACID" in sql_error(f"FROM '{write_orc(home + '/acid.orc', acid)}'")
     assert "orc.encrypt" in error_of(lambda: spark.range(1).write.option("orc.encrypt", "k:id").orc(home + "/e"))
@@ -167,6 +169,8 @@ def test_avro_with_fastavro():
         assert [(row["e"], row["t"].timestamp()) for row in fastavro.reader(f)] == [("A", 0.001)]
     assert spark.sql(f"SELECT schema_of_avro('{json.dumps(schema)}', map())").first()[0] == (
         "STRUCT<e: STRING NOT NULL, t: TIMESTAMP NOT NULL>")
+    spark.sql("SELECT array(INTERVAL 2 DAYS) AS i, 1 AS n").write.save(f"{home}/i", "avro")
+    assert rows(spark.read.load(f"{home}/i", "avro")) == [([datetime.timedelta(2)], 1)]
     assert "`a b`" in sql_error(f"""COPY (SELECT 1 AS "a b") TO '{home}/no.avro'""")
     assert "option header" in sql_error(f"COPY (SELECT 1 AS a) TO '{home}/no.avro' (HEADER)")
     assert "type interval" in sql_error(f"COPY (SELECT INTERVAL 1 DAY AS a) TO '{home}/no.avro'")
@@ -192,6 +196,8 @@ def test_xml_in_pyspark():
     assert read("DROPMALFORMED") == [(1, None), (3, None)]
     assert read("PERMISSIVE")[2:] == [(None, "<r><a></b>"), (None, "<r><a>x</a></r>")]
     assert re.search(r"line 2.*bad\.xml", error_of(lambda: read("FAILFAST")))
+    several = put(f"{home}/several", "<p><a>1</a></p>;<p>;<q><a>2</a></q>;")
+    assert rows(spark.read.load(several, "xml", rowTag="r", documentSep=";")) == [("<p>", None), (None, 1), (None, 2)]
     assert "rowTag" in error_of(lambda: spark.read.xml(bad).schema)
     assert "rowValidationXSDPath" in error_of(lambda: spark.read.xml(bad, "r", rowValidationXSDPath="a.xsd").schema)
     text = """'<p k="1"><a>2</a><a>3</a></p>'"""
@@ -202,9 +208,9 @@ def test_xml_in_pyspark():
 def test_xml_in_sql():
     home = temporary()
     for encoding in ("ISO-8859-1", "UTF-16"):
-        text = f'<?xml version="1.0" encoding="{encoding}"?><a><b n="" zip="01067">é</b><b n="2"/></a>'
+        text = f'<?xml version="1.0" encoding="{encoding}"?><a><b n="" zip="01067">é</b><b n="2" t="10:30"/></a>'
         path = put(f"{home}/{encoding}.xml", text.encode(encoding))
-        assert CLUSTER.sql(f"FROM '{path}'").rows == [("é", None, "01067"), (None, 2, None)]
+        assert CLUSTER.sql(f"FROM '{path}'").rows == [("é", None, None, "01067"), (None, 2, "10:30", None)]
     assert "row_tag" in sql_error(f"FROM read_xml('{path}', row_tag := 'c')")
     for text, why in (("<a><b>1</b>", "ends inside"), ("<a><b>1</c></a>", "mismatched tag"),
                       ('<!DOCTYPE a [<!ENTITY e "x">]><a><b>&e;</b></a>', "entities"), ("<a>" * 1001, "1000 levels")):

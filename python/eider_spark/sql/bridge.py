@@ -1,6 +1,7 @@
 """Gives the classes of Spark Connect what the classic ones have: sparkContext, df.rdd, createDataFrame(rdd)."""
 from __future__ import annotations
 
+import copy
 import functools
 import hashlib
 import importlib
@@ -153,6 +154,16 @@ def _read(original: Callable[..., Any], self: Any, path: Any = None, *arguments:
     return original(self, _rows().staged_lines(path) if _is_rdd(path) else path, *arguments, **named)
 
 
+def _read_xml(original: Callable[..., Any], self: Any, path: Any, *arguments: Any, **named: Any) -> Any:
+    """Each string of an RDD is one record, whatever its tag. XML cannot contain the separator."""
+    if not _is_rdd(path):
+        return original(self, path, *arguments, **named)
+    texts = path.map(lambda text: text + b"\x1e" if isinstance(text, bytes) else f"{text}\x1e")
+    reader = copy.copy(self)
+    reader._options = {**self._options, "rowTag": "ROW", "documentSep": "\x1e\n"}
+    return _read(original, reader, texts, *arguments, **named)
+
+
 # ---- global temporary views: a view "global_temp.NAME" in each session of the application ----
 
 def _define_view(owner: Any, name: str, frame: Any, replacing: bool) -> None:
@@ -252,7 +263,7 @@ def patch() -> None:
     replace(expressions.LiteralExpression, to_plan=_literal_plan)
     replace(getattr(plan, "PythonUDTF", None), to_plan=_to_plan)
     replace(SparkConnectClient, _build_metrics=task_output.build_metrics, _retrieve_stack_frames=_retrieve_stack_frames)
-    replace(DataFrameReader, json=_read, csv=_read, xml=_read)
+    replace(DataFrameReader, json=_read, csv=_read, xml=_read_xml)
     DataFrame.rdd = property(_rdd)
     DataFrame._jdf, Column._jc = property(handles.Dataset), property(handles.Column)
     SparkSession._jsparkSession = property(handles.SparkSession)

@@ -25,31 +25,6 @@ static int parse(struct ei_binding *b, const char *json, struct ei_avro_node *ou
 
 /* ---- from_avro ---- */
 
-static bool allows_null(const struct ei_avro_node *n) {
-    for (size_t i = 0; n->kind == EI_AVRO_UNION && i < n->count; i++)
-        if (n->children[i].kind == EI_AVRO_NULL)
-            return true;
-    return n->kind == EI_AVRO_NULL;
-}
-
-/* The type, which is that of the node, with the members required that the schema requires. */
-static struct ei_spark_type strict(struct ei_compiler *c, const struct ei_spark_type *t,
-                                   const struct ei_avro_node *n) {
-    struct ei_spark_type out = *t;
-    const struct ei_spark_type **link = &out.child;
-    const struct ei_avro_node *essence = ei_avro_essence(n), *child = essence->children;
-    for (const struct ei_spark_type *m = t->child; m != NULL; m = m->next, child++) {
-        struct ei_spark_type *copy = ei_arena_alloc(c->arena, sizeof *copy);
-        while (essence->kind == EI_AVRO_UNION && child->kind == EI_AVRO_NULL)
-            child++;
-        *copy = strict(c, m, child);
-        copy->required = essence->kind != EI_AVRO_UNION && !allows_null(child);
-        *link = copy;
-        link = &copy->next;
-    }
-    return out;
-}
-
 static int read_options(struct ei_binding *b, const char **schema, bool *permissive) {
     struct ei_strings pairs = {0};
     if (ei_kind(b->args[2]) != EI_SPARK_NULL && ei_constant_options(b, b->args[2], &pairs) != 0)
@@ -73,17 +48,16 @@ static int resolve_read(struct ei_binding *b) {
     struct ei_compiler *c = b->c;
     const char *writer = constant(b, 1), *reader = writer;
     struct ei_avro_node root = {0};
-    struct ei_buf duck = {0};
     bool permissive = false;
     int rc =
         writer == NULL || read_options(b, &reader, &permissive) != 0 ? -1 : parse(b, reader, &root);
     if (rc == 0) {
         const struct ei_avro_node *value = root.wraps ? root.children : &root;
-        ei_avro_type_print(value, &duck);
-        struct ei_spark_type t = ei_spark_type_read(c->arena, ei_keep_text(c, &duck));
+        struct ei_spark_type t = ei_avro_spark_type(c->arena, value);
         if (t.kind == EI_SPARK_UNKNOWN)
             rc = EI_REFUSE(b, "The Avro schema is nested too deeply");
-        b->type = ei_type_keep(c->arena, permissive ? t : strict(c, &t, value));
+        b->type = ei_type_keep(c->arena, t);
+        b->type = permissive ? ei_type_as_nullable(c->arena, b->type) : b->type;
     }
     ei_avro_schema_release(&root);
     if (rc != 0)

@@ -113,7 +113,9 @@ static const struct ei_rel *files(struct ei_compiler *c, const struct ei_rel_rea
         o.format == EI_FILE_PARQUET && c->analysis->view != UINT64_MAX
             ? ei_format(c, EI_SPARK_LASTING "view %" PRIu64 " */ ", c->analysis->view)
             : "";
-    bool by_footer = (o.format == EI_FILE_PARQUET || o.format == EI_FILE_ORC) && schema == NULL;
+    bool by_footer =
+        (o.format == EI_FILE_PARQUET || o.format == EI_FILE_ORC || o.format == EI_FILE_AVRO) &&
+        schema == NULL;
     const char *from = ei_io_read_call(
         c, o.format, paths,
         by_footer ? ei_io_with_option(c, options, "footerSchema", "true") : options);

@@ -129,6 +129,7 @@ static const struct option OPTIONS[] = {
     HONOURED("nullValue", XML, BOTH),
     HONOURED("rowTag", XML, BOTH),
     HONOURED("valueTag", XML, BOTH),
+    HONOURED("documentSep", XML, READ),
     HONOURED("excludeAttribute", XML, READ),
     HONOURED("ignoreNamespace", XML, READ),
     HONOURED("ignoreSurroundingSpaces", XML, READ),

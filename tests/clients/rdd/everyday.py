@@ -121,6 +121,7 @@ def data_frames():
     show("by key", spark.range(9).repartition(3, F.col("id") % 4).rdd.map(lambda r: r.id).glom().map(sorted).collect())
     show("toJSON", people.toJSON().first())
     show("json", spark.read.json(sc.parallelize(['{"a": 1}', '{"a": 2}'])).collect())
+    show("xml", spark.read.xml(sc.parallelize(["<r>\n<a>1</a></r>", "<r><a>2</a></r>"], 1), rowTag="r").collect())
     show("atoms", SQLContext(sc).createDataFrame(sc.range(2), "long").collect())
     total = sc.accumulator(0)
     people.foreach(lambda row: total.add(row.age or 0))

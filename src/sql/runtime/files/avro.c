@@ -323,3 +323,42 @@ bool ei_avro_put_schema(const struct ei_spark_type *t, bool nullable, const char
     ei_buf_puts(out, nullable ? ",\"null\"]" : "");
     return known;
 }
+
+static bool allows_null(const struct ei_avro_node *n) {
+    for (size_t i = 0; n->kind == EI_AVRO_UNION && i < n->count; i++)
+        if (n->children[i].kind == EI_AVRO_NULL)
+            return true;
+    return n->kind == EI_AVRO_NULL;
+}
+
+/* The type, which is that of the node, with the intervals and the required members of the schema.
+ */
+static struct ei_spark_type strict(struct ei_arena *a, const struct ei_spark_type *t,
+                                   const struct ei_avro_node *n) {
+    struct ei_spark_type out = *t;
+    const struct ei_spark_type **link = &out.child;
+    const struct ei_avro_node *essence = ei_avro_essence(n), *child = essence->children;
+    const struct ei_spark_type named =
+        essence->spark_type != NULL ? ei_spark_type_parse(a, essence->spark_type) : out;
+    if (ei_type_is_interval(&named) && ei_type_stored_alike(&named, t))
+        out = (struct ei_spark_type){named.kind, .start = named.start, .end = named.end,
+                                     .name = t->name};
+    for (const struct ei_spark_type *m = t->child; m != NULL; m = m->next, child++) {
+        struct ei_spark_type *copy = ei_arena_alloc(a, sizeof *copy);
+        while (essence->kind == EI_AVRO_UNION && child->kind == EI_AVRO_NULL)
+            child++;
+        *copy = strict(a, m, child);
+        copy->required = essence->kind != EI_AVRO_UNION && !allows_null(child);
+        *link = copy;
+        link = &copy->next;
+    }
+    return out;
+}
+
+struct ei_spark_type ei_avro_spark_type(struct ei_arena *a, const struct ei_avro_node *n) {
+    struct ei_buf duck = {0};
+    ei_avro_type_print(n, &duck);
+    const struct ei_spark_type t = ei_spark_type_read(a, duck.data);
+    ei_buf_release(&duck);
+    return strict(a, &t, n);
+}

@@ -11,6 +11,8 @@
 /* Appends the schema that Spark chooses. False: Avro has no such type. */
 bool ei_avro_put_schema(const struct ei_spark_type *t, bool nullable, const char *name,
                         const char *space, struct ei_buf *out);
+/* The reverse. Its kind is UNKNOWN if it is nested too deeply. */
+struct ei_spark_type ei_avro_spark_type(struct ei_arena *a, const struct ei_avro_node *n);
 bool ei_avro_is_name(const char *name);
 /* Appends one value; `v` as for ei_spark_show_value. */
 int ei_avro_put_value(const struct ei_avro_node *schema, const struct ei_spark_type *t,

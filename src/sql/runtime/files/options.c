@@ -253,6 +253,7 @@ static void read_xml(struct given *g, struct ei_file_options *o) {
     o->prefer_date = flag_of(g, "preferDate", true) && o->legacy_today == 0;
     o->prefer_decimal = flag_of(g, "prefersDecimal", false);
     o->trim_left = flag_of(g, "ignoreSurroundingSpaces", true);
+    o->line_end = tag_of(g, "documentSep", NULL); /* each document is one record */
     o->xml.row_tag = tag_of(g, "rowTag", NULL);
     o->xml.root_tag = tag_of(g, "rootTag", "ROWS");
     o->xml.item_tag = tag_of(g, "arrayElementName", "item");

@@ -330,6 +330,14 @@ static int read_xml(struct ei_file_reader *r, struct ei_error *e) {
     const struct ei_chars piece = {r->at,
                                    EI_MIN((size_t)(r->end - r->at), (size_t)XML_PIECE_BYTES)};
     struct xml_reading x = {r, e};
+    if (r->options->line_end != NULL) {
+        const struct ei_chars text = next_line(r);
+        const struct ei_xml_node *root = ei_xml_parse_text(r->xml, text);
+        if (ei_chars_trim(text).len > 0)
+            (void)take_xml(&x, &(struct ei_xml_record){
+                                   root, root == NULL ? "it is not well-formed" : NULL, 1, text});
+        return x.rc;
+    }
     r->at += piece.len;
     if (ei_xml_parser_feed(r->xml, piece, take_xml, &x, e) != 0)
         return ei_wrap_as(e, EI_CONDITION_FILE, "cannot read %s", r->part.path);

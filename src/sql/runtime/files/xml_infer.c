@@ -7,6 +7,12 @@
 #include <ctype.h>
 #include <strings.h>
 
+/* Spark also takes "2020-01", and a time alone, which it puts on today's date. */
+static bool may_be_timestamp(const struct ei_file_options *o, struct ei_chars s) {
+    s.len = EI_MIN(s.len, strlen("2020-01-01"));
+    return !o->from_sql || o->timestamp_format != NULL || ei_parse_iso_date(s, NULL);
+}
+
 static void type_of(const struct ei_inference *n, struct ei_chars s, struct ei_guess *out) {
     const struct ei_file_options *o = n->options;
     s = o->trim_left ? ei_chars_trim(s) : s;
@@ -36,7 +42,7 @@ static void type_of(const struct ei_inference *n, struct ei_chars s, struct ei_g
         out->kind = EI_SPARK_BOOLEAN;
     else if (o->prefer_date && ei_parse_date(o, s, true, &value))
         out->kind = EI_SPARK_DATE;
-    else if (ei_parse_timestamp(o, n->clock, s, true, &value))
+    else if (may_be_timestamp(o, s) && ei_parse_timestamp(o, n->clock, s, true, &value))
         out->kind = EI_SPARK_TIMESTAMP;
 }
 

@@ -7,7 +7,7 @@
 #include "foundation/model/shelf.h"
 #include "storage/source/avro/container.h"
 #include "storage/source/avro/reader.h"
-#include "storage/text/avro/schema.h"
+#include "sql/runtime/files/avro.h"
 #include "storage/source/slice.h"
 #include "sql/runtime/files/schema.h"
 
@@ -47,6 +47,15 @@ static int check_file(struct ei_facts *f, size_t file, struct ei_error *e) {
     return ei_facts_fetch_head(f, file, EI_AVRO_HEADER_MAX, e) == 0 ? check_header(&s, e) : -1;
 }
 
+static void add_footer(struct ei_facts *f, struct ei_spark_call *c) {
+    const char *json = ei_input_option(f->out->input, "schema");
+    struct ei_avro_node root = {0};
+    if (json != NULL &&
+        ei_avro_schema_parse(json, strlen(json), true, &root, &(struct ei_error){0}) == 0)
+        ei_spark_add_footer(f, c, ei_type_keep(&c->arena, ei_avro_spark_type(&c->arena, &root)));
+    ei_avro_schema_release(&root);
+}
+
 static int describe(struct ei_facts *f, struct ei_spark_call *c, struct ei_error *e) {
     const struct ei_file_options *o = &c->options;
     Eider__V1__TableInput *in = f->out->input;
@@ -68,7 +77,9 @@ static int describe(struct ei_facts *f, struct ei_spark_call *c, struct ei_error
     }
     if (o->ignore_corrupt)
         ei_input_add_option(in, EI_AVRO_TOLERANT, "true");
-    return ei_spark_describe_end(f, c, e);
+    int rc = ei_spark_describe_end(f, c, e);
+    add_footer(f, c);
+    return rc;
 }
 
 static int describe_avro(struct ei_facts *f, struct ei_error *e) {

@@ -127,6 +127,15 @@ int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei
     return 0;
 }
 
+void ei_spark_add_footer(struct ei_facts *f, struct ei_spark_call *c,
+                         const struct ei_spark_type *schema) {
+    const char *json = c->options.footer_schema ? ei_schema_footer(&c->arena, schema) : NULL;
+    char *name = json != NULL ? ei_asprintf(EI_FOOTER_COLUMN "%s", json) : NULL;
+    if (name != NULL)
+        ei_facts_add_column(f, name, "BOOLEAN");
+    free(name);
+}
+
 static bool is_key(const Eider__V1__TableInput *in, const char *name) {
     struct ei_arena arena = {0};
     const char *keys = ei_input_option(in, PARTITIONS), *key;

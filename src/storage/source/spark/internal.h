@@ -48,6 +48,9 @@ void ei_spark_set_schema(struct ei_facts *f, struct ei_spark_call *c,
                          const struct ei_spark_type *schema);
 /* Adds the partition columns and "filename" to the columns of the files, which f has by now. */
 int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei_error *e);
+/* Adds EI_FOOTER_COLUMN if it is asked for, and DuckDB's types say less than the schema. */
+void ei_spark_add_footer(struct ei_facts *f, struct ei_spark_call *c,
+                         const struct ei_spark_type *schema);
 int ei_spark_no_files(const struct ei_spark_call *c, struct ei_error *e);
 /* `plan_splits`: drops the partitions that a filter excludes. */
 int ei_spark_prune(const struct ei_scan_request *request, Eider__V1__Split *const *splits,

@@ -132,11 +132,7 @@ static int describe(struct ei_facts *f, struct ei_spark_call *c, struct ei_error
     if (o->orc.positional) /* workers then fetch the columns of any name */
         ei_input_add_option(f->out->input, "schema", "");
     int rc = ei_spark_describe_end(f, c, e);
-    const char *json = o->footer_schema ? ei_schema_footer(&c->arena, &schema) : NULL;
-    char *footer = json != NULL ? ei_asprintf(EI_FOOTER_COLUMN "%s", json) : NULL;
-    if (footer != NULL)
-        ei_facts_add_column(f, footer, "BOOLEAN");
-    free(footer);
+    ei_spark_add_footer(f, c, &schema);
     return rc;
 }
 

@@ -111,7 +111,7 @@ static int open_slice(struct reading *r, Eider__V1__FileSlice *const *slice, str
         feed(r, "", 0);
         return 0;
     }
-    r->needs_end = o->format == EI_FILE_XML;
+    r->needs_end = o->format == EI_FILE_XML && o->line_end == NULL;
     bool in_blocks = ei_file_splits_at_lines(o) || r->needs_end;
     if (!in_blocks && !compressed)
         return feed_mapped(r, s, e);

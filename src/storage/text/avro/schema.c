@@ -164,7 +164,10 @@ static int parse_named(struct parser *p, struct json_object *o, const char *spac
 
 /* The specification asks to ignore a logical type that is unknown or does not fit. */
 static int parse_meaning(const struct parser *p, struct json_object *o, struct ei_avro_node *n) {
-    const char *name = text_of(o, "logicalType");
+    const char *name = text_of(o, "logicalType"), *spark = text_of(o, "spark.sql.catalyst.type");
+    if (spark[0] != '\0' && n->spark_type == NULL &&
+        (n->kind == EI_AVRO_INT || n->kind == EI_AVRO_LONG))
+        n->spark_type = ei_strdup(spark);
     for (size_t i = 0; i < EI_ARRAY_LEN(TIMES); i++)
         if (strcmp(TIMES[i].name, name) == 0 && TIMES[i].kind == n->kind &&
             (TIMES[i].in_spark || !p->spark_types)) {
@@ -275,6 +278,7 @@ void ei_avro_schema_release(struct ei_avro_node *root) {
     free(root->symbols);
     free(root->children);
     free(root->name);
+    free(root->spark_type);
     *root = (struct ei_avro_node){0};
 }
 

@@ -48,6 +48,7 @@ struct ei_avro_node {
     enum ei_avro_meaning meaning;
     char *name;       /* of the field that it is; else NULL */
     int field_id;     /* of such a field, in Iceberg; -1: it has none */
+    char *spark_type; /* of an int or a long that Spark has marked as an interval; else NULL */
     bool has_default; /* of such a field, other than null */
     bool wraps;       /* a root that stands for its one field */
     bool millis;      /* a time */

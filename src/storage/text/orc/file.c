@@ -151,7 +151,8 @@ static bool advance(uint64_t *at, uint64_t by, uint64_t limit) {
 }
 
 static int read_stripes(struct ei_orc_file *f, struct ei_pb footer, struct ei_error *e) {
-    uint64_t rows = ei_pb_number(footer, ORC_FOOTER_ROWS, 0), at = 0, limit = f->metadata.begin;
+    uint64_t rows = ei_pb_number(footer, ORC_FOOTER_ROWS, UINT64_MAX), at = 0,
+             limit = f->metadata.begin;
     for (struct ei_pb m; ei_orc_next_item(&footer, ORC_FOOTER_STRIPE, &m);) {
         struct ei_orc_stripe *s = &f->stripes[f->stripe_count++];
         *s = (struct ei_orc_stripe){ei_pb_number(m, ORC_STRIPE_OFFSET, 0), f->rows,
@@ -166,7 +167,7 @@ static int read_stripes(struct ei_orc_file *f, struct ei_pb footer, struct ei_er
         s->footer.end = at;
         f->rows += s->rows;
     }
-    return f->rows == rows ? 0 : damaged("list of stripes", e);
+    return f->rows == rows || rows == UINT64_MAX ? 0 : damaged("list of stripes", e);
 }
 
 bool ei_orc_next_stream(const struct ei_orc_stripe *stripe, struct ei_orc_streams *s) {
