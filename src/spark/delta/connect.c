@@ -102,9 +102,10 @@ static int delete_rows(struct ei_compiler *c, struct ei_pb m, struct ei_spark_co
 
 static int update_rows(struct ei_compiler *c, struct ei_pb m, struct ei_spark_command *out) {
     out->kind = EI_COMMAND_UPDATE;
-    return decode_target(c, m, ARGUMENT, out) == 0
-               ? ei_decode_assignments(c, m, NEXT_ARGUMENT, &out->assignments)
-               : -1;
+    if (decode_target(c, m, ARGUMENT, out) != 0 ||
+        ei_decode_assignments(c, m, NEXT_ARGUMENT, &out->assignments) != 0)
+        return -1;
+    return out->assignments.count > 0 ? 0 : EI_REFUSE(c, "update() needs a column to set");
 }
 
 static int add_clause(struct ei_compiler *c, struct ei_pb m, struct ei_merge_clause clause,
@@ -122,7 +123,9 @@ static int add_clause(struct ei_compiler *c, struct ei_pb m, struct ei_merge_cla
             return -1;
     }
     EI_APPEND(c, &out->clauses, clause);
-    return 0;
+    return clause.deletes || clause.star || clause.assignments.count > 0
+               ? 0
+               : EI_REFUSE(c, "Each update and insert of merge() needs a column to set");
 }
 
 static int merge_rows(struct ei_compiler *c, struct ei_pb m, struct ei_spark_command *out) {

@@ -47,7 +47,7 @@ static const struct setting SETTINGS[] = {
     ONE_OF(SQL "parquet.datetimeRebaseModeInRead", "CORRECTED", "LEGACY|EXCEPTION"),
     ONE_OF(SQL "parquet.int96RebaseModeInRead", "CORRECTED", "LEGACY|EXCEPTION"),
     ONE_OF(SQL "parquet.mergeSchema", "false", "true"),
-    ONE_OF(SQL "sources.default", "parquet", "csv|json|text|orc|avro|xml"),
+    ONE_OF(SQL "sources.default", "parquet", "csv|json|text|orc|avro|xml|delta|iceberg"),
     ONE_OF(SQL "sources.partitionColumnTypeInference.enabled", "true", "false"),
     ONE_OF(SQL "sources.partitionOverwriteMode", "STATIC", "DYNAMIC"),
     ONE_OF(SQL "ansi.doubleQuotedIdentifiers", "false", "true"),

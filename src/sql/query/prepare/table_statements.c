@@ -160,5 +160,9 @@ int ei_table_write_call(struct ei_table_write *x) {
     if (ei_table_write_open(x, there, EI_OPERATION_PROCEDURE) != 0 ||
         ei_table_write_filter(x, NULL) != 0 || ei_table_write_begin(x) != 0)
         return -1;
+    if (!x->exact)
+        return ei_fail(x->e, EI_UNSUPPORTED,
+                       "the WHERE of %s can only compare columns with constants",
+                       s->call.procedure);
     return x->t->layout.groups.count > 0 ? rewrite_groups(x) : ei_table_write_stage(x);
 }

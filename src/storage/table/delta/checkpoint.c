@@ -23,12 +23,14 @@ static void strip_ids_and_constraints(struct ei_field *parent) {
     }
 }
 
-struct ei_field ei_delta_checkpoint_schema(struct ei_arena *a, struct ei_field_list parsed) {
+struct ei_field ei_delta_checkpoint_schema(struct ei_arena *a, bool json_stats,
+                                           struct ei_field_list parsed) {
     struct ei_field schema = ei_field_copy(a, ei_delta_log_schema());
     struct ei_field *columns = schema.children.items;
     schema.children.count = EI_DELTA_SIDECAR + 1;
     columns[EI_DELTA_REMOVE].children.count =
         offsetof(struct ei_delta_file, tags) / sizeof(struct ei_value);
+    columns[EI_DELTA_ADD].children.count -= !json_stats;
     for (size_t i = 0; i < parsed.count; i++)
         EI_LIST_ADD(a, &columns[EI_DELTA_ADD].children, ei_field_copy(a, &parsed.items[i]));
     strip_ids_and_constraints(&schema);
@@ -106,7 +108,8 @@ static int read_files(struct reading *r, const struct ei_delta_log_file *first,
 int ei_delta_read_checkpoint(struct ei_arena *a, struct ei_delta_log log,
                              const struct ei_delta_log_file *first, bool files,
                              struct ei_delta_actions *out, struct ei_error *e) {
-    struct reading r = {a, log, ei_delta_checkpoint_schema(a, (struct ei_field_list){0}), 0, out};
+    struct reading r = {a, log, ei_delta_checkpoint_schema(a, true, (struct ei_field_list){0}), 0,
+                        out};
     struct ei_delta_definition d;
     if (!files) {
         r.first_kind = EI_DELTA_SIDECAR;
@@ -126,7 +129,7 @@ int ei_delta_read_checkpoint(struct ei_arena *a, struct ei_delta_log log,
         return 0;
     /* Only now is the type of the statistics known. */
     struct ei_field stats = ei_delta_stats_type(a, &d, NULL).type;
-    r.schema = ei_delta_checkpoint_schema(a, (struct ei_field_list){&stats, 1});
+    r.schema = ei_delta_checkpoint_schema(a, true, (struct ei_field_list){&stats, 1});
     struct ei_delta_actions plain = *out;
     *out = (struct ei_delta_actions){0};
     if (read_files(&r, first, e) != 0) /* they may have the types of an earlier schema */

@@ -61,6 +61,7 @@ int ei_delta_lay_out(struct ei_transaction *t, struct ei_error *e);
 
 /* ---- evolve.c ---- */
 
+json_object *ei_delta_type_json(struct ei_arena *a, const struct ei_field *f); /* to be put */
 /* Turns w->table into what t->metadata and t->changes ask for. */
 int ei_delta_evolve(struct ei_transaction *t, struct ei_error *e);
 

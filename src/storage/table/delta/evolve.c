@@ -146,7 +146,7 @@ static int check_unused(struct evolution *v, const struct ei_field *old, const c
     return 0;
 }
 
-static json_object *type_json(struct ei_arena *a, const struct ei_field *f) {
+json_object *ei_delta_type_json(struct ei_arena *a, const struct ei_field *f) {
     struct ei_buf text = {0};
     ei_type_json(ei_field_spark_type(a, f), &text);
     json_object *type = ei_doc_parse(text.data, text.len);
@@ -180,8 +180,8 @@ static int change_type(struct evolution *v, struct member m, const struct ei_fie
     }
     json_object *change = json_object_new_object(),
                 *changes = ei_doc_member(m.keys, EI_DELTA_TYPE_CHANGES);
-    ei_doc_set(change, "fromType", type_json(a, old));
-    ei_doc_set(change, "toType", type_json(a, f));
+    ei_doc_set(change, "fromType", ei_delta_type_json(a, old));
+    ei_doc_set(change, "toType", ei_delta_type_json(a, f));
     ei_doc_set_text(change, "fieldPath", m.path[0] != '\0' ? m.path + 1 : NULL);
     if (!json_object_is_type(changes, json_type_array))
         (void)json_object_object_add(m.keys, EI_DELTA_TYPE_CHANGES,
@@ -433,7 +433,8 @@ static int evolve_features(struct evolution *v) {
     /* As in Spark, a new column alone does not lock a table's older clients out. */
     uint64_t needed = ei_delta_features_needed(a, d), manual = EI_DELTA_FEATURE(DEFAULTS);
     if (v->t->operation > EI_OPERATION_REPLACE) {
-        manual |= EI_DELTA_FEATURE(NTZ) | EI_DELTA_FEATURE(VARIANT);
+        bool shreds = ((needed | d->features) & EI_DELTA_FEATURE(SHREDDING)) != 0;
+        manual |= EI_DELTA_FEATURE(NTZ) | (shreds ? 0 : EI_DELTA_FEATURE(VARIANT));
         needed &= ~ei_delta_features_needed(a, &v->old);
     }
     if ((needed & manual & ~d->features) != 0)

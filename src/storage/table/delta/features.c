@@ -149,6 +149,8 @@ uint64_t ei_delta_features_needed(struct ei_arena *a, const struct ei_delta_defi
         needed |= EI_DELTA_FEATURE(CLUSTERING);
     if ((needed | d->features) & (EI_DELTA_FEATURE(CLUSTERING) | EI_DELTA_FEATURE(ROW_TRACKING)))
         needed |= EI_DELTA_FEATURE(DOMAINS);
+    if (((needed | d->features) & EI_DELTA_FEATURE(SHREDDING)) != 0)
+        needed |= EI_DELTA_FEATURE(VARIANT);
     /* A preview stands in for the feature before it in the list. */
     uint64_t previews = EI_DELTA_FEATURE(WIDENING_PREVIEW) | EI_DELTA_FEATURE(VARIANT_PREVIEW) |
                         EI_DELTA_FEATURE(SHREDDING_PREVIEW);

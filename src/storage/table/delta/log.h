@@ -69,7 +69,8 @@ int ei_delta_read_checkpoint(struct ei_arena *a, struct ei_delta_log log,
                              struct ei_delta_actions *out, struct ei_error *e);
 const char *ei_delta_sidecar_name(struct ei_arena *a, struct ei_delta_action sidecar);
 /* The columns of a checkpoint. An add also has the fields of `parsed`. */
-struct ei_field ei_delta_checkpoint_schema(struct ei_arena *a, struct ei_field_list parsed);
+struct ei_field ei_delta_checkpoint_schema(struct ei_arena *a, bool json_stats,
+                                           struct ei_field_list parsed);
 
 /* ---- format.c ---- */
 

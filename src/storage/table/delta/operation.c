@@ -134,8 +134,21 @@ static void describe_properties(struct ei_delta_commit *c, bool sets) {
                             : ei_delta_json_list(c->memory, keys));
 }
 
+static const char *column_json(struct ei_delta_commit *c, struct ei_strings path) {
+    const struct ei_field *found = ei_schema_at(&c->t->metadata.schema, path);
+    struct ei_field column = found != NULL ? *found : (struct ei_field){0};
+    struct ei_buf text = {0};
+    column.name = ei_path_dotted(c->memory, path);
+    json_object *type = ei_delta_type_json(
+        c->memory, &(struct ei_field){.type = EI_FIELD_STRUCT, .children = {&column, 1}});
+    ei_doc_write(ei_doc_at(type, "fields", 0), &text);
+    json_object_put(type);
+    return ei_arena_adopt(c->memory, text.data);
+}
+
 static void describe_alter(struct ei_delta_commit *c, const struct ei_metadata_change *first) {
     struct ei_strings columns = {0};
+    struct ei_buf list = {0};
     switch (first->kind) {
     case EI_CHANGE_PROPERTY:
     case EI_CHANGE_COMMENT:
@@ -158,13 +171,23 @@ static void describe_alter(struct ei_delta_commit *c, const struct ei_metadata_c
         ei_delta_parameter(c, "oldColumnPath", ei_path_dotted(c->memory, first->path));
         ei_delta_parameter(c, "newColumnPath", ei_path_dotted(c->memory, columns));
         break;
-    default:
-        c->operation = first->kind == EI_CHANGE_ADD_COLUMN    ? "ADD COLUMNS"
-                       : first->kind == EI_CHANGE_DROP_COLUMN ? "DROP COLUMNS"
-                                                              : "CHANGE COLUMN";
+    case EI_CHANGE_ADD_COLUMN:
+        c->operation = "ADD COLUMNS";
+        for (size_t i = 0; i < c->t->changes.count; i++)
+            ei_buf_printf(&list, "%c{\"column\":%s}", i == 0 ? '[' : ',',
+                          column_json(c, first[i].path));
+        ei_buf_putc(&list, ']');
+        ei_delta_parameter(c, "columns", ei_arena_adopt(c->memory, list.data));
+        break;
+    case EI_CHANGE_DROP_COLUMN:
+        c->operation = "DROP COLUMNS";
         for (size_t i = 0; i < c->t->changes.count; i++)
             EI_LIST_ADD(c->memory, &columns, ei_path_dotted(c->memory, first[i].path));
         ei_delta_parameter(c, "columns", ei_delta_json_list(c->memory, columns));
+        break;
+    default:
+        c->operation = "CHANGE COLUMN";
+        ei_delta_parameter(c, "column", column_json(c, first->path));
     }
 }
 

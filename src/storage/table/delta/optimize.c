@@ -78,9 +78,7 @@ static int check_filter(struct ei_transaction *t, const struct ei_delta_definiti
                         const struct ei_predicate *p, struct ei_error *e) {
     struct ei_strings names = ei_delta_partition_names(&t->memory, d);
     struct ei_buf list = {0};
-    if (p->op == EI_PREDICATE_UNKNOWN)
-        return EI_DELTA_REFUSE(e, "WHERE can only compare partition columns with constants here");
-    for (size_t i = 0; p->op <= EI_PREDICATE_OR && i < p->count; i++)
+    for (size_t i = 0; p->parts != NULL && i < p->count; i++)
         if (check_filter(t, d, &p->parts[i], e) != 0)
             return -1;
     if (p->op <= EI_PREDICATE_OR || ei_delta_is_partition(d, p->field))

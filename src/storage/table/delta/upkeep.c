@@ -85,11 +85,21 @@ static void expire_sidecars(struct ei_arena *a, struct ei_delta_log log,
     ei_storage_list_release(&files);
 }
 
+static int64_t time_of(struct ei_arena *a, struct ei_delta_version v,
+                       const struct ei_delta_log_file *commit) {
+    struct ei_delta_info info = {0};
+    if (ei_delta_enabled(v.table, EI_FEATURE_COMMIT_TIMES) &&
+        ei_delta_read_info(a, v.log, commit->version, &info, &(struct ei_error){0}) != 0)
+        return INT64_MAX;
+    return ei_delta_number(info.commit_ms, commit->modified_ms);
+}
+
 /* The last checkpoint whose commit, and all before it, are older than the cutoff; or 0. */
-static int64_t first_kept(const struct ei_delta_listing *l, int64_t cutoff_ms) {
+static int64_t first_kept(struct ei_arena *a, struct ei_delta_version v,
+                          const struct ei_delta_listing *l, int64_t cutoff_ms) {
     int64_t checkpoint = 0, kept = 0;
     for (const struct ei_delta_log_file *f = l->items; f < l->items + l->count; f++) {
-        if (f->kind == EI_LOG_COMMIT && f->modified_ms > cutoff_ms)
+        if (f->kind == EI_LOG_COMMIT && time_of(a, v, f) > cutoff_ms)
             break;
         checkpoint = ei_delta_is_checkpoint(l, f) ? f->version : checkpoint;
         kept = f->kind == EI_LOG_COMMIT ? checkpoint : kept;
@@ -109,7 +119,7 @@ static int expire_log(struct ei_arena *a, struct ei_delta_version v, struct ei_e
     if (known || kept_ms < 0 || ei_delta_property(v.table, "delta.enableExpiredLogCleanup") <= 0)
         return 0;
     int rc = ei_delta_list_log(v.log, 0, &l, e);
-    int64_t first = first_kept(&l, cutoff_ms);
+    int64_t first = first_kept(a, v, &l, cutoff_ms);
     if (l.count > 0 && first > l.items[0].version &&
         first >= ei_delta_property(v.table, EI_DELTA_PROTECTED_BEFORE)) {
         /* Commits go first: no version is ever left that lacks its checkpoint. */
@@ -142,14 +152,15 @@ static const struct ei_value *file_values(struct checkpoint *c, struct ei_delta_
     struct ei_value *values = ei_arena_calloc(c->memory, FILE_VALUES + 2, sizeof *values);
     struct ei_delta_file f = *action.file;
     struct ei_table_file file = {0};
+    struct ei_value *parsed = values + FILE_VALUES - !c->json_stats;
+    f.data_change = ei_value_integer(false);
+    memcpy(values, &f, sizeof f);
     if (action.kind == EI_DELTA_ADD && c->parsed.count > 0)
-        values[FILE_VALUES] = ei_delta_json_parse(c->memory, &c->parsed.items[0], f.stats);
+        parsed[0] = ei_delta_json_parse(c->memory, &c->parsed.items[0], f.stats);
     if (action.kind == EI_DELTA_ADD && c->parsed.count > 1 &&
         ei_delta_partition_read(c->memory, &c->parsed.items[1], &f, &file, NULL) == 0)
-        values[FILE_VALUES + 1] = ei_value_items(file.partition, c->v.table->spec.count);
-    f.data_change = ei_value_integer(false);
-    f.stats = c->json_stats ? f.stats : EI_NULL_VALUE;
-    return memcpy(values, &f, sizeof f);
+        parsed[1] = ei_value_items(file.partition, c->v.table->spec.count);
+    return values;
 }
 
 static void add(struct checkpoint *c, struct ei_delta_action action) {
@@ -226,7 +237,7 @@ int ei_delta_write_checkpoint(struct ei_arena *a, struct ei_delta_version v, str
             ? ei_delta_property(v.table, as_struct) > 0
             : !c.json_stats)
         c.parsed = (struct ei_field_list){parsed, v.table->spec.count > 0 ? 2 : 1};
-    c.rows.schema = ei_delta_checkpoint_schema(a, c.parsed);
+    c.rows.schema = ei_delta_checkpoint_schema(a, c.json_stats, c.parsed);
     c.rows.schema.children.items += c.v2 ? EI_DELTA_ADD : 0;
     c.rows.schema.children.count = c.v2 ? 2 : EI_DELTA_CHECKPOINT;
     add_state(&c);

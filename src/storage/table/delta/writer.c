@@ -160,6 +160,23 @@ static int check_options(const struct ei_transaction *t, struct ei_error *e) {
                : 0;
 }
 
+/* The table would not have the files that are there, and a VACUUM would delete them. */
+static int check_empty(const struct ei_transaction *t, struct ei_error *e) {
+    struct ei_storage_list l = {0};
+    bool files = false, log = false;
+    int rc = ei_storage_list(&t->table.storage, t->directory, &l, e);
+    for (size_t i = 0; i < l.count; i++) {
+        files |= strchr("._", l.items[i].name[0]) == NULL;
+        log |= strcmp(l.items[i].name, "_delta_log") == 0;
+    }
+    ei_storage_list_release(&l);
+    return files && !log ? EI_DELTA_REFUSE(e,
+                                           "%s is not empty, and is not a Delta table: use CONVERT "
+                                           "TO DELTA, or another location",
+                                           t->directory)
+                         : rc;
+}
+
 static int begin(struct ei_transaction *t, struct ei_error *e) {
     struct ei_delta_write *w = t->state = ei_arena_calloc(&t->memory, 1, sizeof *w);
     t->directory = ei_delta_directory(&t->memory, t->directory);
@@ -174,6 +191,10 @@ static int begin(struct ei_transaction *t, struct ei_error *e) {
         w->table.stored.time_ms = ei_value_integer(ei_unix_ms());
     }
     if (check_options(t, e) != 0 || (t->procedure != NULL && ei_delta_procedure_bind(t, e) != 0))
+        return -1;
+    bool brings_rows =
+        t->source.format == NULL && (t->has_query || t->streaming || w->procedure != NULL);
+    if (t->base == NULL && !brings_rows && check_empty(t, e) != 0)
         return -1;
     if (w->procedure != NULL)
         return w->procedure->begin != NULL ? w->procedure->begin(t, e) : 0;
