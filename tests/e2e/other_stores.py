@@ -105,6 +105,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         encoded = query.get("encoding-type") == "url"
         shown = urllib.parse.quote_plus if encoded else escape
         for key, data in sorted(self.server.objects.items()):
+            if key <= query.get("start-after", ""):
+                continue
             folder, slash, _ = key[len(prefix):].partition("/")
             if key.startswith(prefix) and slash and "delimiter" in query:
                 found[prefix + folder + "/"] = (

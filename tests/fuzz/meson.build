@@ -14,6 +14,7 @@ fuzz_targets = {
   'orc': [source_dep],
   'xml': [runtime_dep],
   'connector': [connector_dep],
+  'delta': [table_dep],
   'java_store': [connector_dep],
   'csv_cut': [text_dep],
   'json_walk': [text_dep],
