@@ -264,8 +264,8 @@ def test_versions_and_changes():
         assert words in CLUSTER.error(f"FROM {source}")[1], source
     spark = connect()
     assert [tuple(row) for row in spark.sql(select.format("table_changes('versions', 1)")).collect()] == changes
-    for source in ("versions@v0", "versions VERSION AS OF 0", "versions TIMESTAMP AS OF date'1970-01-01' + 1"):
-        assert spark.sql(f"SELECT * FROM {source}").count() == 3, source
+    for as_of in ("@v0", " VERSION AS OF 0", " TIMESTAMP AS OF (SELECT date'1970-01-01' + max(id) FROM plain)"):
+        assert spark.sql(f"SELECT * FROM versions{as_of}").count() == 3, as_of
     assert spark.read.option("versionAsOf", 0).table("versions").select("_metadata.row_index").collect() == [
         (0,),
         (1,),

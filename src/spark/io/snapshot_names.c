@@ -3,9 +3,11 @@
 
 #include "foundation/base/mem.h"
 #include "spark/analyze/internal.h"
+#include "spark/emit/emit.h"
 #include "storage/schema/schema.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #define DIGITS "0123456789"
 
@@ -25,12 +27,32 @@ static int set(struct ei_compiler *c, struct read *r, const char *option, const 
     return 0;
 }
 
+/* The literal of a BIGINT that reads tables. */
+static const struct ei_expr *run_subquery(struct ei_compiler *c, const struct ei_expr *e) {
+    struct ei_rel *row = ei_project_new(c, ei_resolved(c, EI_REL_ONE_ROW, NULL));
+    ei_project_add(c, row, e);
+    const char *sql = ei_emit_query(c, row, false);
+    const struct ei_spark_scan *found =
+        sql == NULL
+            ? NULL
+            : ei_need_rows(
+                  c, ei_format(
+                         c, "SELECT CAST(n AS VARCHAR), '' FROM (%s) AS t(n) WHERE n IS NOT NULL",
+                         sql));
+    if (found == NULL)
+        return NULL;
+    return found->count > 0 ? ei_literal_long(c, strtoll(found->names[0], NULL, 10))
+                            : ei_literal_null(c, e->type);
+}
+
 /* `e` is resolved. */
 static const char *time_of(struct ei_compiler *c, const struct ei_expr *e) {
     const struct ei_expr *value = NULL;
     int64_t ms;
     if (e == NULL || (e = ei_cast_to(c, e, EI_TYPE(TIMESTAMP), EI_CAST_TRY)) == NULL ||
         (e = EI_APPLY(c, "unix_millis", e)) == NULL || ei_evaluate(c, e, &value) != 0)
+        return NULL;
+    if (value == NULL && (e->has & EI_HAS_VOLATILE) == 0 && (value = run_subquery(c, e)) == NULL)
         return NULL;
     if (value == NULL || ei_fold_integer(c, value, &ms) != 0)
         return ei_analysis_error(
