@@ -8,7 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import spark_session
-from harness import full_only, sample, wait_until
+from harness import Cluster, full_only, oracle_run, sample, wait_until
 from other_stores import OtherStores, s3_error
 from spark_session import error_of
 from store_faults import ENVIRONMENT
@@ -170,6 +170,46 @@ def test_row_changes_in_other_layouts():
         check_row_changes(kind, properties)
 
 
+@full_only
+def test_merges_against_duckdb():
+    """Random clauses on tables that are joined in many tasks, also with themselves."""
+    chance, start = random.Random(3), "SELECT range AS id, range % 3 AS k, nullif(range % 7, 0) AS v FROM range(3000)"
+    long = " AND (" + " OR ".join(f"t.id % 97 = {n}" for n in range(90)) + ")"
+    merges = []
+    for _ in range(8):
+        source = chance.choice(["SELECT id + 1500 AS id, k, v FROM @ WHERE id % 11 = 1",
+                                "SELECT range * 37 AS id, 5 AS k, range % 4 AS v FROM range(100)"])
+        clauses = [f"MATCHED AND s.v > t.v{chance.choice(['', long])} THEN UPDATE SET k = s.k, v = t.v + 1",
+                   "MATCHED AND t.v = 2 THEN DO NOTHING", "MATCHED THEN " + chance.choice(["DELETE", "UPDATE SET *"]),
+                   "NOT MATCHED AND s.v <> 1 THEN INSERT VALUES (s.id, s.k, s.v)",
+                   "NOT MATCHED BY SOURCE AND t.v = 3 THEN " + chance.choice(["DELETE", "UPDATE SET v = 4"])]
+        chosen = sorted(chance.sample(range(len(clauses)), chance.randint(1, 4)))
+        merges.append(f"MERGE INTO @ t USING ({source}) s ON t.id = s.id" + "".join(f" WHEN {clauses[i]}" for i in chosen))
+    path = CLUSTER.home + "/merged.parquet"
+    oracle_run(f"CREATE TABLE o AS {start}; {'; '.join(merges).replace('@', 'o')}; COPY o TO '{path}'")
+    tables = [Table(kind, "id LONG, k LONG, v LONG", "PARTITIONED BY (k)", properties).native for kind, properties in
+              [("delta", FEED), ("delta", VECTORS), ("iceberg", {}), ("iceberg", ON_READ)]]
+    CLUSTER.sql("CREATE TABLE merged (id BIGINT, k BIGINT, v BIGINT)")
+    for table in [*tables, "merged"]:
+        for sql in ["INSERT INTO @ " + start, *merges]:
+            CLUSTER.sql(sql.replace("@", table))
+        CLUSTER.check_against_oracle(f"FROM {table}", oracle_query=f"FROM '{path}'")
+
+
+def test_files_that_need_no_reading():
+    for kind in FORMATS:
+        t = Table(kind, "id INT, k INT", "PARTITIONED BY (k)")
+        t.run("INSERT INTO @ VALUES (1, 1), (2, 1), (3, 2), (4, 3)")
+        for name in glob.glob(t.path + "/**/k=[23]/*", recursive=True):
+            os.remove(name)
+        spark().sql(f"MERGE INTO {t} t USING {{source}} s ON t.id = s.id AND t.k = 1 WHEN MATCHED THEN DELETE",
+                    source=spark().range(1, 5, 2))
+        t.run("UPDATE @ SET id = 0 WHERE id = 2", "DELETE FROM @ WHERE k = 2",
+              "INSERT OVERWRITE @ PARTITION (k = 3) VALUES (5)",
+              "DELETE FROM @ WHERE k = 1 AND id % 2 = 1", "DELETE FROM @ WHERE NULL")
+        t.has((0, 1), (5, 3))
+
+
 def test_schema_changes():
     for kind in FORMATS:
         t = Table(kind, "id INT, s STRUCT<a: INT, b: INT>, l ARRAY<STRUCT<x: INT>>",
@@ -183,9 +223,10 @@ def test_schema_changes():
         t.run("MERGE WITH SCHEMA EVOLUTION INTO @ t USING (SELECT 2 id, array(struct(6 y, 5 x)) l, true e) u "
               "ON t.id = u.id WHEN MATCHED THEN UPDATE SET * WHEN NOT MATCHED THEN INSERT *",
               "MERGE WITH SCHEMA EVOLUTION INTO @ t USING (SELECT 1 id, struct(7 d) s, 0 unused) u "
-              "ON t.id = u.id WHEN MATCHED THEN UPDATE SET s.d = u.s.d")
+              "ON t.id = u.id WHEN MATCHED THEN UPDATE SET s.d = u.s.d", "UPDATE @ SET s.b = 8, s.c = 9 WHERE id = 2")
+        refuses(f"ALTER TABLE {t} ADD COLUMN eider_action INT", "reserved")
         t.has((1, None, {"b": None, "c": 2, "d": 7}, [{"x": 4, "y": None}], None),
-              (2, None, None, [{"x": 5, "y": 6}], True))
+              (2, None, {"b": 8, "c": 9, "d": None}, [{"x": 5, "y": 6}], True))
 
 
 def test_constraints_and_computed_columns():
@@ -203,7 +244,10 @@ def test_constraints_and_computed_columns():
                        ("ALTER TABLE @ ADD CONSTRAINT reads CHECK (n > (SELECT 0))", "only the table's columns")]:
         refuses(sql.replace("@", str(t)), words)
     t.run("ALTER TABLE @ DROP CONSTRAINT small", "UPDATE @ SET n = 20 WHERE n = 2")
-    t.has((1, "none", 2, 10), (20, "none", 40, 15))
+    merge = f"MERGE INTO {t} t USING (SELECT 3 n{{}}) s ON t.n = 1 WHEN MATCHED THEN UPDATE SET *"
+    refuses(merge.format(""), "no column note")
+    t.run(merge.format(", 'some' note"))
+    t.has((3, "some", 6, 10), (20, "none", 40, 15))
 
 
 def test_partition_values_and_bounds():
@@ -214,7 +258,7 @@ def test_partition_values_and_bounds():
               "PARTITIONED BY (o, bucket(7, i), truncate(10, i), truncate(2, s), bucket(7, s), bucket(7, d), "
               "truncate(50, d), hours(t), months(day), truncate(2, b), f)")
     t.run("INSERT INTO @ VALUES (-34, 'é/€x', -10.65, TIMESTAMP'1969-12-31 23:59:59.5', DATE'1960-02-03', "
-          "X'00FF01', 0.1, true)")
+          "X'00FF01', 0.5, true)")
     table, (row,) = t.foreign(), t.foreign_rows()
     file = next(iter(table.scan().plan_files())).file
     for place, field in enumerate(table.spec().fields):
@@ -295,6 +339,25 @@ def test_streams():
         totals.has((2,))
 
 
+@full_only
+def test_merge_in_foreach_batch():
+    t = Table("delta", "id LONG, n INT")
+    merge = f"MERGE INTO {t} t USING batch s ON t.id = s.id WHEN MATCHED THEN UPDATE SET n = n + 1 " \
+            "WHEN NOT MATCHED THEN INSERT (id, n) VALUES (s.id, 1)"
+
+    def upsert(batch, number):
+        batch.sparkSession.conf.set("spark.databricks.delta.write.txnAppId", "counter")
+        batch.sparkSession.conf.set("spark.databricks.delta.write.txnVersion", number)
+        batch.createOrReplaceTempView("batch")
+        batch.sparkSession.sql(merge)
+    for number in range(2):
+        spark().range(number + 1).write.mode("append").parquet(t.path + "-in")
+        spark_session.connect().readStream.schema("id LONG").parquet(t.path + "-in").writeStream.foreachBatch(upsert) \
+            .trigger(availableNow=True).start(checkpointLocation=t.path + "-state").awaitTermination()
+        os.remove(f"{t.path}-state/commits/{number}")
+    t.has((0, 2), (1, 1))
+
+
 def test_concurrent_writers():
     for kind, properties in sample([("delta", VECTORS), ("delta", {}), ("iceberg", {}), ("iceberg", ON_READ)], 2):
         t = Table(kind, "id INT, n INT", properties=properties)
@@ -328,6 +391,18 @@ def test_object_store():
 
 
 @full_only
+def test_store():
+    with Cluster(workers=1, options=["--spark-port", "0"]) as c:
+        same(c.cli("store", "create").returncode, 0)
+        c.sql("CREATE TABLE arriving AS SELECT 0::BIGINT AS k, 7::BIGINT AS v")
+        for number, (table, kind) in enumerate((name, k) for k in FORMATS for name in (f'{k}."hdfs:///{k}"', k + "_t")):
+            c.sql(f"CREATE TABLE {table} USING {kind} PARTITIONED BY (k) AS SELECT range % 2 k, range v FROM range(4)")
+            c.sql(f"DELETE FROM {table} WHERE v = 1")
+            c.sql(f"CREATE STREAM s{number} AS INSERT INTO {table} FROM stream(arriving)")
+            wait_until(lambda: c.sql(f"SELECT v FROM {table} ORDER BY v").rows == [(0,), (2,), (3,), (7,)], 60, table)
+
+
+@full_only
 def test_gateway_killed_around_a_commit():
     """Each statement takes effect whole or not at all, and once if it says that it has succeeded."""
     chance = random.Random(1)
@@ -353,5 +428,6 @@ def test_gateway_killed_around_a_commit():
 
 
 if __name__ == "__main__":
-    os.environ.update(STORES.environment, **ENVIRONMENT, EIDER_TEST_SPLIT_BYTES="1000")
+    os.environ.update(STORES.environment, **ENVIRONMENT, EIDER_TEST_SPLIT_BYTES="1000",
+                      EIDER_TEST_BROADCAST_LIMIT_BYTES="2000")
     spark_session.main(globals())

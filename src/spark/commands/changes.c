@@ -132,6 +132,38 @@ static const struct ei_spark_type *source_type(const struct change *x, struct ei
     return type;
 }
 
+/* Marks the structs that with_field() has made, so that several assignments do not multiply. */
+static const char REBUILT[] = "named_struct";
+
+/* Unlike withField(), an assignment makes the structs on its path if they are NULL. */
+static const struct ei_expr *with_field(struct ei_compiler *c, const struct ei_expr *whole,
+                                        const struct ei_spark_type *type, struct ei_strings path,
+                                        const struct ei_expr *value) {
+    struct ei_exprs args = {0};
+    bool found = false;
+    if (path.count == 0)
+        return value;
+    for (const struct ei_spark_type *f = type->child; type->kind == EI_SPARK_STRUCT && f != NULL;
+         f = f->next) {
+        const struct ei_expr *name = ei_literal_string(c, f->name);
+        const struct ei_expr *field =
+            whole->kind == EI_EXPR_CALL && !whole->resolved && whole->call.name == REBUILT
+                ? whole->args.items[args.count + 1]
+                : ei_expr_call(c, "[]", EI_EXPRS(c, whole, name));
+        bool named = ei_same_name(c, f->name, path.items[0]);
+        if (named &&
+            (field = with_field(c, field, f, (struct ei_strings){path.items + 1, path.count - 1},
+                                value)) == NULL)
+            return NULL;
+        found |= named;
+        EI_APPEND(c, &args, name);
+        EI_APPEND(c, &args, field);
+    }
+    return found ? ei_expr_call(c, REBUILT, args)
+                 : ei_analysis_error(c, "FIELD_NOT_FOUND", "No such struct field `%s` in \"%s\".",
+                                     path.items[0], ei_type_sql_name(c->arena, type));
+}
+
 /* t.a, a, or a field such as a.b; the value of the whole column goes into `values`. */
 static int assign(struct change *x, const struct ei_assignment *a, const struct ei_expr **values) {
     struct ei_compiler *c = x->c;
@@ -144,17 +176,19 @@ static int assign(struct change *x, const struct ei_assignment *a, const struct 
     if (path.count == 1 && values[place] != NULL)
         return EI_REJECT(c, "DATATYPE_MISMATCH.INVALID_ROW_LEVEL_OPERATION_ASSIGNMENTS",
                          "Multiple assignments for `%s`.", column->name);
-    if (path.count > 1 && (size_t)place >= x->target->columns.count)
-        return EI_REFUSE(
-            c, "Setting a field of the new column `%s` is not supported: set the whole column",
-            column->name);
     if (path.count > 1) {
-        const struct ei_expr *whole = values[place] != NULL
-                                          ? values[place]
-                                          : ei_expr_column(c, &x->target->columns.items[place]);
-        const char *field = ei_quote_parts(c, (struct ei_strings){path.items + 1, path.count - 1});
-        value =
-            ei_expr_call(c, "with_field", EI_EXPRS(c, whole, ei_literal_string(c, field), value));
+        struct ei_column_definition optional = *column;
+        const struct ei_expr *whole = values[place];
+        optional.not_null = false;
+        if (whole == NULL && (size_t)place < x->target->columns.count)
+            whole = ei_store_value(
+                c, x->target, ei_expr_column(c, &x->target->columns.items[place]), &optional, true);
+        else if (whole == NULL)
+            whole = ei_literal_null(c, column->type);
+        value = whole != NULL
+                    ? with_field(c, whole, column->type,
+                                 (struct ei_strings){path.items + 1, path.count - 1}, value)
+                    : NULL;
     } else if (ei_is_default(value)) {
         value = ei_store_value(c, NULL, NULL, column, false);
     }
@@ -170,7 +204,7 @@ static const struct ei_expr **values_of(struct change *x, struct ei_assignments 
         if (assign(x, &list.items[i], values) != 0)
             return NULL;
     for (size_t i = 0; star && i < x->table->columns.count; i++) {
-        if ((x->evolves || ei_is_computed(&x->table->columns.items[i])) &&
+        if ((x->evolves || ei_is_delta(x->table)) &&
             source_type(x, ei_strings_of(x->c, x->table->columns.items[i].name)) == NULL)
             continue;
         values[i] =
@@ -185,6 +219,7 @@ static const struct ei_expr **values_of(struct change *x, struct ei_assignments 
 static int put_values(struct change *x, const struct ei_rel *input, struct ei_assignments list,
                       bool star, struct ei_when_clause *w) {
     const struct ei_expr **values = values_of(x, list, star);
+    w->by_name = star && !x->evolves && ei_is_delta(x->table);
     for (size_t i = 0; values != NULL && i < x->table->columns.count; i++) {
         const struct ei_column_definition *d = &x->table->columns.items[i];
         const char *sql;

@@ -33,7 +33,8 @@ void ei_object_define(struct ei_compiler *c, struct ei_object *o,
         const struct ei_column_definition column = {
             .id = from->id,
             .name = from->name,
-            .type = ei_catalog_column_type(c->arena, from),
+            .type =
+                ei_declared_type(c, ei_catalog_column_type(c->arena, from), from->spark_metadata),
             .not_null = from->not_null,
             .comment = from->comment,
             .metadata = from->spark_metadata,

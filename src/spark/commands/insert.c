@@ -265,9 +265,10 @@ const struct ei_expr *ei_partition_condition(struct ei_compiler *c, const struct
         if (value == NULL)
             return NULL;
         const struct ei_expr *name = ei_expr_name(c, partition.items[i].target.items[0]);
+        const struct ei_expr *same = ei_expr_call(c, "<=>", EI_EXPRS(c, name, value));
         if (partition.items[i].value != NULL)
-            all = ei_expr_call(c, "and",
-                               EI_EXPRS(c, all, ei_expr_call(c, "<=>", EI_EXPRS(c, name, value))));
+            all = all->kind == EI_EXPR_LITERAL ? same
+                                               : ei_expr_call(c, "and", EI_EXPRS(c, all, same));
     }
     return all;
 }
@@ -329,10 +330,6 @@ static const struct ei_rel *rows_of(struct ei_compiler *c, const struct ei_spark
                                  (command->evolves || ei_open_evolves(c, o, command->options))))
             EI_APPEND(c, names, rows->columns.items[i].name);
     }
-    while (ei_is_open(o) && command->other.count == 0 && items.count < names->count &&
-           ei_is_computed(
-               &o->columns.items[ei_column_place(c, o->columns, names->items[names->count - 1])]))
-        names->count--;
     if (items.count != names->count)
         return wrong_count(c, o, names->count, items.count);
     for (size_t i = 0; i < command->partition.count; i++) {

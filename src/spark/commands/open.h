@@ -30,7 +30,6 @@ bool ei_open_evolves(struct ei_compiler *c, const struct ei_object *o, struct ei
 /* Makes room for a value of this type at `path`, in o->columns and by changes of the statement. */
 int ei_open_evolve(struct ei_compiler *c, struct ei_object *o, struct ei_strings path,
                    const struct ei_spark_type *type, struct ei_statement *s);
-bool ei_is_computed(const struct ei_column_definition *column); /* generated, or an identity */
 int ei_open_insert(struct ei_compiler *c, struct ei_object *o, const struct ei_save *save,
                    struct ei_strings names, const struct ei_rel *rows, struct ei_spark_deed *deed);
 /* `o` is the new table. `rows` may be NULL. */

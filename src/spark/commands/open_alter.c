@@ -1,9 +1,20 @@
 /* ALTER TABLE and procedures, for Delta and Iceberg tables. */
 #include "spark/commands/open.h"
 
+#include "storage/text/document.h"
+
 #include <strings.h>
 
 /* ---- ALTER TABLE ---- */
+
+static bool is_computed(const struct ei_column_definition *column) {
+    json_object *metadata =
+        column->metadata != NULL ? ei_doc_parse(column->metadata, strlen(column->metadata)) : NULL;
+    bool computed = ei_doc_member(metadata, EI_KEY_GENERATED) != NULL ||
+                    ei_doc_member(metadata, EI_KEY_IDENTITY "start") != NULL;
+    json_object_put(metadata);
+    return computed;
+}
 
 int ei_refuse_open_features(struct ei_compiler *c, struct ei_metadata_changes changes,
                             struct ei_column_definitions columns) {
@@ -16,7 +27,7 @@ int ei_refuse_open_features(struct ei_compiler *c, struct ei_metadata_changes ch
                           ? "A table constraint"
                           : "A sort order or identifier field";
     for (size_t i = 0; i < columns.count; i++)
-        if (columns.items[i].parent.count > 0 || ei_is_computed(&columns.items[i]))
+        if (columns.items[i].parent.count > 0 || is_computed(&columns.items[i]))
             feature = columns.items[i].parent.count > 0
                           ? "Changing a field of a struct with ALTER TABLE"
                           : "GENERATED on a column";

@@ -3,7 +3,6 @@
 
 #include "foundation/base/map.h"
 #include "spark/emit/emit.h"
-#include "storage/text/document.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -199,15 +198,6 @@ int ei_open_evolve(struct ei_compiler *c, struct ei_object *o, struct ei_strings
     return 0;
 }
 
-bool ei_is_computed(const struct ei_column_definition *column) {
-    json_object *metadata =
-        column->metadata != NULL ? ei_doc_parse(column->metadata, strlen(column->metadata)) : NULL;
-    bool computed = ei_doc_member(metadata, EI_KEY_GENERATED) != NULL ||
-                    ei_doc_member(metadata, EI_KEY_IDENTITY "start") != NULL;
-    json_object_put(metadata);
-    return computed;
-}
-
 /* ---- rows for a table that exists ---- */
 
 /* Delta's df.write casts nothing that could change a value. */
@@ -273,9 +263,13 @@ static int choose_mode(struct ei_compiler *c, struct ei_object *o, const struct 
                              "A 'replaceWhere' expression and 'partitionOverwriteMode'='dynamic' "
                              "cannot both be set.");
     s->insert.mode = EI_INSERT_OVERWRITE;
-    if (where != NULL || save->condition != NULL)
-        return ei_open_where(c, o, where != NULL ? ei_parse_expression(c, where) : save->condition,
-                             s);
+    if (where != NULL || save->condition != NULL) {
+        if (ei_open_where(c, o, where != NULL ? ei_parse_expression(c, where) : save->condition,
+                          s) != 0)
+            return -1;
+        dynamic = s->commit.where == NULL &&
+                  is_word(ei_property(save->given, "overwrite-mode"), "dynamic");
+    }
     if (dynamic && !streaming && (!ei_is_delta(o) || o->partition_by.count > 0))
         s->insert.mode = EI_INSERT_OVERWRITE_PARTITIONS;
     return 0;
@@ -358,9 +352,9 @@ static int save_into(struct ei_compiler *c, struct ei_object *o, struct ei_save 
         same_keys = ei_same_name(c, save.keys.items[i], o->partition_by.items[i]);
     if (!same_keys)
         return EI_REJECT(
-            c, "DELTA_METADATA_MISMATCH",
+            c, ei_is_delta(o) ? "DELTA_METADATA_MISMATCH" : "PARTITIONING_MISMATCH",
             "Partition columns do not match the partition columns of the table %s: leave "
-            "partitionBy() out, or overwrite with overwriteSchema.",
+            "partitionBy() out, or replace the table.",
             ei_object_title(c, o));
     if (save.by_name && !is_word(ei_new_format(c, o, save.format), o->format))
         return EI_REFUSE(c, "The format \"%s\" is not that of the table %s, which is \"%s\"",

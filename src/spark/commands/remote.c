@@ -4,6 +4,7 @@
 
 #include "foundation/base/mem.h"
 #include "spark/analyze/internal.h"
+#include "spark/commands/open.h"
 #include "spark/decode/decode.h"
 #include "spark/io/connectors.h"
 
@@ -138,7 +139,7 @@ int ei_run_remote(struct ei_compiler *c, const struct ei_spark_command *command,
         (refused == NULL && command->kind != EI_COMMAND_DROP_TABLE &&
          command->kind != EI_COMMAND_TRUNCATE))
         return 1;
-    struct ei_object *o = ei_find_table(c, command->name);
+    struct ei_object *o = ei_find_table(c, ei_without_branch(c, command->name));
     if (o == NULL || o->remote.count == 0)
         return o == NULL ? -1 : 1;
     if (refused != NULL)

@@ -1,6 +1,7 @@
 /* The message Relation. Each decoder fills the union of a node that has its kind and its input. */
 #include "foundation/base/mem.h"
 #include "spark/decode/decode.h"
+#include "spark/tree/command.h"
 #include "spark/delta/delta.h"
 #include "spark/tree/literal.h"
 #include "spark/tree/seams.h"
@@ -92,6 +93,24 @@ static int sql(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel) {
     return become(rel, ei_parse_statement(c, ei_decode_text(c, m, PB_SQL_QUERY), parameters));
 }
 
+/* The DataFrames of spark.sql("MERGE ... USING {df}") belong to the command's query. */
+static int move_into_command(struct ei_compiler *c, struct ei_rel *with) {
+    const struct ei_rel *statement = with->input;
+    while (statement->kind == EI_REL_SAME)
+        statement = statement->input;
+    if (statement->kind != EI_REL_COMMAND || statement->command->query == NULL ||
+        statement->command->text != NULL)
+        return 0;
+    struct ei_spark_command *command = ei_arena_alloc(c->arena, sizeof *command);
+    struct ei_rel *query = ei_rel_copy(c, with);
+    *command = *statement->command;
+    query->input = command->query;
+    command->query = query;
+    *with = *statement;
+    with->command = command;
+    return 0;
+}
+
 /* The relations of subqueries, or the DataFrames that spark.sql() was given by name. */
 static int with_relations(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel) {
     const struct ei_pb outer = c->references, root = ei_pb_message(m, PB_WITH_RELATIONS_ROOT);
@@ -111,7 +130,7 @@ static int with_relations(struct ei_compiler *c, struct ei_pb m, struct ei_rel *
         if (named->kind == EI_REL_ALIAS && named->alias.name != NULL)
             EI_APPEND(c, &rel->with, ((struct ei_cte){.name = named->alias.name, .rel = named}));
     }
-    return 0;
+    return move_into_command(c, rel);
 }
 
 static int local(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel) {

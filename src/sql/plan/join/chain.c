@@ -156,6 +156,14 @@ static int close_keys(struct ei_plan_graph *g, const struct ei_plan_place *place
     return status;
 }
 
+/* The target of a MERGE. Unlike a dimension table, even its whole source has few of its keys. */
+static bool is_changed_table(const struct ei_plan_leaf *leaf) {
+    for (size_t i = 0; i < leaf->columns.count; i++)
+        if (strcmp(leaf->columns.columns[i].name, "eider_file") == 0)
+            return true;
+    return false;
+}
+
 /* The keys that are left of a small unit go to every task that scans the large one: what finds no
  * partner is not sent at all. If all of the unit is little, it goes there itself. */
 static int reduce_by_keys(struct ei_plan_graph *g, const struct ei_plan_unit *small,
@@ -163,9 +171,10 @@ static int reduce_by_keys(struct ei_plan_graph *g, const struct ei_plan_unit *sm
     struct ei_plan_column_at x, y;
     double limit = (double)g->ctx->env->broadcast_limit_bytes;
     double bytes = small->rows * 9, slots = EI_MAX(g->ctx->env->slots, 1u);
-    if (!small->reduced || large->base.spread != EI_PLAN_SPLIT ||
+    if (large->base.spread != EI_PLAN_SPLIT ||
         !ei_plan_graph_column(g, small->mask, small_class, &x) ||
-        !ei_plan_graph_column(g, large->mask, large_class, &y))
+        !ei_plan_graph_column(g, large->mask, large_class, &y) ||
+        (!small->reduced && !is_changed_table(&g->b->scope.leaves[y.leaf])))
         return EI_PLAN_OK;
     double copies = ei_plan_can_follow(g, large, large_class) ? 1 : slots;
     double work = copies / (ei_plan_is_sieve_type(ei_plan_graph_type(g, &y)) ? SIEVE_PART : 1);

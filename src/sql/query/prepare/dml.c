@@ -37,6 +37,17 @@ static int bind_values(const struct binding *x, const struct ei_when_clause *w, 
     return 0;
 }
 
+static bool is_computed(const struct ei_transaction *t, size_t column, bool always) {
+    for (size_t i = 0; t != NULL && i < t->layout.rules.count; i++)
+        if (t->layout.rules.items[i].kind >= EI_RULE_GENERATED &&
+            !(always && t->layout.rules.items[i].allows_values) &&
+            t->layout.rules.items[i].field_id == t->metadata.schema.children.items[column].id)
+            return true;
+    return false;
+}
+
+/* A clause by name that has values has found them in the source; it must lack only computed ones.
+ */
 static int bind_clause(const struct binding *x, const struct ei_when_clause *w) {
     const struct ei_table_columns columns = x->table->columns;
     const char **values = ei_arena_calloc(x->arena, columns.count, sizeof *values);
@@ -45,11 +56,17 @@ static int bind_clause(const struct binding *x, const struct ei_when_clause *w) 
         (struct ei_dml_action){w->side, operand(x->arena, w->condition), w->effect, values, given};
     if (w->effect != EI_DML_WRITE)
         return 0;
-    if (!w->by_name && bind_values(x, w, values, given) != 0)
+    if ((!w->by_name || w->values.count > 0) && bind_values(x, w, values, given) != 0)
         return -1;
     for (size_t i = 0; i < columns.count; i++) {
-        given[i] |= w->by_name;
-        if (w->by_name)
+        bool from_source =
+            w->by_name && !given[i] && !is_computed(x->m->t, i, w->values.count == 0);
+        if (from_source && w->values.count > 0)
+            return ei_fail_as(x->e, EI_INVALID, EI_CONDITION_COLUMN,
+                              "MERGE: the source has no column %s, which * needs",
+                              columns.items[i].name);
+        given[i] |= from_source;
+        if (from_source)
             values[i] = ei_arena_printf(x->arena, "%s.%s", x->m->source_alias,
                                         ei_quoted_name(x->arena, columns.items[i].name));
         if (values[i] == NULL && w->side == EI_DML_ONLY_SOURCE)

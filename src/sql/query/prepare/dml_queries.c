@@ -4,6 +4,8 @@
 #include "foundation/base/mem.h"
 #include "storage/text/sql.h"
 
+#define REPEATED_BYTES_MAX 4096 /* of the conditions of WHEN MATCHED, once for each column */
+
 /* ---- parts of both queries ---- */
 
 static const struct ei_dml_action *first_action(const struct ei_dml *m, enum ei_dml_side side) {
@@ -45,7 +47,23 @@ static bool may_match(const struct ei_dml *m) {
                            first_action(m, EI_DML_BOTH) == NULL && !ei_dml_only_inserts(m));
 }
 
+/* Unlike a list of aliases, this lets the planner filter the scan by the keys of the source. */
+static void put_renamed(const struct ei_dml *m, struct ei_buf *sql) {
+    ei_buf_puts(sql, "(SELECT ");
+    for (size_t i = 0; i < m->old_columns; i++) {
+        ei_buf_sql_ident(sql, m->table->columns.items[i].name);
+        ei_buf_printf(sql, " AS %s, ", m->names[i]);
+    }
+    ei_buf_printf(sql, "eider_file, eider_position%s FROM " EI_REWRITE_TABLE ") AS %s",
+                  m->t->layout.row_id.name != NULL ? ", eider_row_id, eider_row_version" : "",
+                  m->alias);
+}
+
 static void put_target(const struct ei_dml *m, struct ei_buf *sql) {
+    if (m->t != NULL) {
+        put_renamed(m, sql);
+        return;
+    }
     if (m->has_files) {
         ei_buf_puts(sql, EI_REWRITE_TABLE);
     } else {
@@ -193,16 +211,31 @@ static void put_old_value(const struct ei_dml *m, bool exists, size_t column, st
         ei_buf_printf(sql, "%s.%s", m->alias, m->names[column]);
 }
 
-/* Where rows are marked, a column that every clause sets is not read at all. */
-static void put_column(const struct ei_dml *m, enum ei_dml_side side, const char *choice,
-                       size_t column, struct ei_buf *sql) {
-    bool assigned = false, kept = !marks_rows(m);
+static bool applies(const struct ei_dml *m, enum ei_dml_side side, const struct ei_dml_action *a) {
+    return a->side == side ||
+           (m->joins_once && side == EI_DML_BOTH && a->side == EI_DML_ONLY_SOURCE);
+}
+
+/* Are rows written to which no clause has done anything? */
+static bool copies_rows(const struct ei_dml *m, enum ei_dml_side side) {
     for (size_t i = 0; i < m->count; i++) {
         const struct ei_dml_action *a = &m->actions[i];
-        bool applies = a->side == side ||
-                       (m->joins_once && side == EI_DML_BOTH && a->side == EI_DML_ONLY_SOURCE);
-        kept |= applies && a->what == EI_DML_WRITE && a->values[column] == NULL;
-        if (!applies || a->values[column] == NULL)
+        if (a->side == side && (a->what == EI_DML_NOTHING || a->condition == NULL))
+            return a->what == EI_DML_NOTHING && !marks_rows(m);
+    }
+    return !marks_rows(m);
+}
+
+/* A column that every written row gets anew is not read at all. */
+static void put_column(const struct ei_dml *m, enum ei_dml_side side, const char *choice,
+                       size_t column, struct ei_buf *sql) {
+    bool assigned = false, kept = copies_rows(m, side);
+    for (size_t i = 0; i < m->count; i++) {
+        const struct ei_dml_action *a = &m->actions[i];
+        if (!applies(m, side, a) || a->what != EI_DML_WRITE)
+            continue;
+        kept |= a->values[column] == NULL;
+        if (a->values[column] == NULL)
             continue;
         if (!assigned)
             ei_buf_printf(sql, "CASE %s", choice);
@@ -213,6 +246,30 @@ static void put_column(const struct ei_dml *m, enum ei_dml_side side, const char
     ei_buf_puts(sql, assigned ? " ELSE " : "");
     put_old_value(m, kept && side != EI_DML_ONLY_SOURCE, column, sql);
     ei_buf_puts(sql, assigned ? " END" : "");
+}
+
+/* The same for all columns at once, so that the choice is not repeated for each. */
+static void put_row(const struct ei_dml *m, const char *choice, struct ei_buf *sql) {
+    const struct ei_table_columns columns = m->table->columns;
+    ei_buf_puts(sql, "CASE WHEN false THEN NULL");
+    for (size_t i = 0; i <= m->count; i++) {
+        const struct ei_dml_action *a = i < m->count ? &m->actions[i] : NULL;
+        if (a == NULL)
+            ei_buf_puts(sql, " ELSE ");
+        else if (applies(m, EI_DML_BOTH, a) && a->what == EI_DML_WRITE)
+            ei_buf_printf(sql, " WHEN %s = %zu THEN ", choice, i + 1);
+        else
+            continue;
+        for (size_t k = 0; k < columns.count; k++) {
+            ei_buf_printf(sql, "%sv%zu := ", k == 0 ? "struct_pack(" : ", ", k);
+            if (a != NULL && a->values[k] != NULL)
+                ei_buf_printf(sql, "CAST(%s AS %s)", a->values[k], columns.items[k].type);
+            else
+                put_old_value(m, a != NULL || copies_rows(m, EI_DML_BOTH), k, sql);
+        }
+        ei_buf_putc(sql, ')');
+    }
+    ei_buf_puts(sql, " END AS eider_row");
 }
 
 static void put_details(const struct ei_dml *m, bool exists, const char *choice,
@@ -245,10 +302,18 @@ static void put_branch(const struct ei_dml *m, enum ei_dml_side side, struct ei_
     put_choice(m, side, &choice);
     ei_buf_puts(&choice, outer ? " END" : "");
     const char *chosen = side == EI_DML_BOTH ? choice.data : "eider_choice";
+    bool packs = side == EI_DML_BOTH && choice.len * m->table->columns.count > REPEATED_BYTES_MAX;
     for (size_t i = 0; i < m->table->columns.count; i++) {
         ei_buf_puts(sql, i == 0 ? "SELECT " : ", ");
-        put_column(m, side, chosen, i, sql);
+        if (packs)
+            ei_buf_printf(sql, "struct_extract(eider_row, 'v%zu')", i);
+        else
+            put_column(m, side, chosen, i, sql);
         ei_buf_printf(sql, " AS eider_%zu", i);
+    }
+    if (packs) {
+        ei_buf_printf(sql, "%s FROM (SELECT ", m->t != NULL ? ", * EXCLUDE (eider_row)" : "");
+        put_row(m, chosen, sql);
     }
     if (m->t != NULL)
         put_details(m, side != EI_DML_ONLY_SOURCE, chosen, sql);
@@ -265,6 +330,7 @@ static void put_branch(const struct ei_dml *m, enum ei_dml_side side, struct ei_
         ei_buf_printf(sql, " WHERE %s <> 0", chosen);
     else if (!marks_rows(m) && !records_changes(m))
         ei_buf_printf(sql, " WHERE %s >= 0", chosen);
+    ei_buf_puts(sql, packs ? ") AS pairs" : "");
     ei_buf_release(&choice);
 }
 

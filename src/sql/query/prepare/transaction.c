@@ -158,6 +158,25 @@ static const char *time_zone(const struct ei_prepare_input *in) {
     return zone;
 }
 
+/* The SQL of a write has columns of these names beside the table's. */
+static int check_names(const struct ei_table_write *x) {
+    static const char *const RESERVED[] = {
+        "action", "before_",  "choice", "file",        "given_",    "group", "group_files",
+        "key_",   "position", "row_id", "row_version", "violation", "z"};
+    for (size_t i = 0; i < x->table->columns.count; i++) {
+        const char *name = x->table->columns.items[i].name;
+        for (size_t k = 0; strncasecmp(name, "eider_", 6) == 0 && k < EI_ARRAY_LEN(RESERVED); k++) {
+            size_t len = strlen(RESERVED[k]);
+            if (strncasecmp(name + 6, RESERVED[k], len + (RESERVED[k][len - 1] != '_')) == 0)
+                return ei_fail(x->e, EI_UNSUPPORTED,
+                               "table %s cannot be written with a column %s, since that name is "
+                               "reserved: rename it",
+                               x->table->key, name);
+        }
+    }
+    return 0;
+}
+
 static void take_columns(struct ei_table_write *x) {
     struct ei_arena *a = x->in->arena;
     const struct ei_field_list fields = x->t->metadata.schema.children;
@@ -205,7 +224,7 @@ int ei_table_write_begin(struct ei_table_write *x) {
     for (size_t i = 0; x->t->operation != EI_OPERATION_PROCEDURE && i < l->rules.count; i++)
         if (translate_rule(x, &l->rules.items[i], &x->rules[i]) != 0)
             return -1;
-    return 0;
+    return check_names(x);
 }
 
 /* ---- the files that it reads ---- */

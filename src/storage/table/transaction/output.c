@@ -7,6 +7,7 @@
 #include "storage/source/deletion_vector.h"
 #include "storage/table/directory/staging.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 struct output {
@@ -188,8 +189,14 @@ static void mark_files(struct output *o) {
 
 static int by_partition(const void *left, const void *right) {
     const struct ei_table_file *a = left, *b = right; /* the first member of a new file */
-    return ei_value_compare(ei_value_items(a->partition, a->spec->count),
-                            ei_value_items(b->partition, b->spec->count));
+    int order = 0;
+    for (size_t i = 0; order == 0 && i < a->spec->count; i++) {
+        const struct ei_value x = a->partition[i], y = b->partition[i];
+        order = ei_value_compare(x, y);
+        if (order == 0 && x.kind == EI_VALUE_REAL && x.real == 0) /* two partitions, as in Java */
+            order = (signbit(y.real) != 0) - (signbit(x.real) != 0);
+    }
+    return order;
 }
 
 bool ei_transaction_overwrites(const struct ei_transaction *t, const struct ei_table_file *file) {
