@@ -1,5 +1,6 @@
 /* ALTER TABLE and procedures, for Delta and Iceberg tables. */
 #include "spark/commands/open.h"
+#include "sql/statement/call.h"
 
 #include "storage/text/document.h"
 
@@ -170,9 +171,12 @@ int ei_open_arguments(struct ei_compiler *c, struct ei_assignments given,
 
 int ei_call_procedure(struct ei_compiler *c, const struct ei_spark_command *command,
                       struct ei_spark_deed *deed) {
-    struct ei_object *o = ei_need_stored_table(c, command->name, command->key);
-    if (o != NULL && (!ei_is_open(o) ||
-                      (command->format != NULL && strcasecmp(command->format, o->format) != 0)))
+    bool is_new = strcasecmp(command->key, EI_PROCEDURE_REGISTER) == 0;
+    struct ei_object *o = is_new ? ei_find_permanent(c, command->name, "")
+                                 : ei_need_stored_table(c, command->name, command->key);
+    if (o != NULL && !is_new &&
+        (!ei_is_open(o) ||
+         (command->format != NULL && strcasecmp(command->format, o->format) != 0)))
         return EI_REJECT(c, "UNSUPPORTED_FEATURE.TABLE_OPERATION",
                          "%s needs a table USING %s, and %s is none.", command->key,
                          command->format != NULL ? command->format : "delta or iceberg",

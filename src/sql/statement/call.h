@@ -4,6 +4,8 @@
 
 #include <stddef.h>
 
+#define EI_PROCEDURE_REGISTER "register_table" /* the only one whose table does not exist yet */
+
 /* The table and the filter are strings of SQL. The table's format gets the other arguments. */
 enum ei_argument_role { EI_ARGUMENT_VALUE, EI_ARGUMENT_TABLE, EI_ARGUMENT_FILTER };
 

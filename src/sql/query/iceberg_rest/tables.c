@@ -159,7 +159,7 @@ static bool was_staged(const struct ei_served *r, const struct ei_table_definiti
     return staged;
 }
 
-/* Without a location, the table is a managed one. */
+/* Without a location, the catalog chooses one, as for CREATE TABLE. */
 static int place(struct ei_served *r, const char *location, struct ei_table_definition *d,
                  struct ei_iceberg_table *absent) {
     struct ei_table_catalog *masters = ei_masters_catalog(r->in);
@@ -169,7 +169,8 @@ static int place(struct ei_served *r, const char *location, struct ei_table_defi
         return -1;
     if (location[0] != '\0') {
         location = ei_iceberg_plain_path(r->arena, location);
-        d->kind = was_staged(r, d, location) ? EI_DEFINITION_MANAGED : EI_DEFINITION_EXTERNAL;
+        if (ei_table_is_own(d) && !was_staged(r, d, location))
+            d->kind = EI_DEFINITION_EXTERNAL;
         d->location = location;
     }
     if (!ei_is_absolute(d->location))
@@ -211,11 +212,6 @@ int ei_served_create_table(struct ei_served *r) {
     struct ei_table_definition d;
     struct ei_iceberg_table absent;
     r->name.name = ei_doc_text(r->body, "name");
-    if (location[0] == '\0' &&
-        r->database->location != NULL) /* apart from dropped and renamed ones */
-        location = ei_arena_printf(r->arena, "%s/%s-%08x",
-                                   ei_iceberg_plain_path(r->arena, r->database->location),
-                                   r->name.name, (unsigned)ei_random_u64());
     if (place(r, location, &d, &absent) != 0)
         return -1;
     json_object *request = ei_iceberg_request(&absent.metadata);

@@ -2,6 +2,7 @@
 #include "sql/query/prepare/transaction.h"
 
 #include "foundation/base/mem.h"
+#include "sql/statement/call.h"
 
 #include <inttypes.h>
 
@@ -147,8 +148,20 @@ static int rewrite_groups(struct ei_table_write *x) {
     return rc;
 }
 
+static int register_table(const struct ei_table_write *x) {
+    const struct ei_argument *file = x->s->call.arguments.items;
+    if (x->s->call.arguments.count != 1 || file->value.kind != EI_VALUE_BYTES ||
+        (file->name != NULL && strcasecmp(file->name, "metadata_file") != 0))
+        return ei_fail(x->e, EI_INVALID,
+                       "register_table takes the strings table and metadata_file");
+    const char *key = ei_table_resolve(x->in, x->s->table, true, x->e);
+    return key != NULL ? ei_register_iceberg(x->in, key, file->value.bytes, x->out, x->e) : -1;
+}
+
 int ei_table_write_call(struct ei_table_write *x) {
     const struct ei_statement *s = x->s;
+    if (strcasecmp(s->call.procedure, EI_PROCEDURE_REGISTER) == 0)
+        return register_table(x);
     const struct ei_table_definition *there =
         ei_table_to_change(x->in, s->name, "CALL", true, x->e);
     if (there == NULL || ei_may_use(x->in, there, EI_MAY_CHANGE, x->e) != 0)

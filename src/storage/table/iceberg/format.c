@@ -46,6 +46,25 @@ static int travel(struct ei_iceberg_table *t, const struct ei_table_version *at,
     return 0;
 }
 
+static int check_names(const struct ei_iceberg_table *t, const struct ei_field *parent,
+                       struct ei_error *e) {
+    struct ei_arena a = {0};
+    struct ei_map seen = {0};
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < parent->children.count; i++) {
+        struct ei_field *f = &parent->children.items[i];
+        const struct ei_field *other = ei_map_put(&seen, ei_arena_lower(&a, f->name), f);
+        rc = other == NULL ? check_names(t, f, e)
+                           : ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
+                                        "table %s has the columns %s and %s, which differ only in "
+                                        "case: rename one with another engine",
+                                        t->ref.name, other->name, f->name);
+    }
+    ei_map_release(&seen);
+    ei_arena_release(&a);
+    return rc;
+}
+
 static int map_columns(struct ei_table_snapshot *s, const struct ei_iceberg_table *t,
                        struct ei_error *e) {
     const struct ei_iceberg_metadata *m = &t->metadata;
@@ -79,7 +98,8 @@ static int snapshot(struct ei_table_snapshot *s, const struct ei_table_version *
                     struct ei_error *e) {
     struct ei_iceberg_table *t = s->state = ei_calloc(1, sizeof *t);
     const struct ei_iceberg_metadata *m = &t->metadata;
-    if (ei_iceberg_open(&s->table, t, e) != 0 || travel(t, at, e) != 0 || map_columns(s, t, e) != 0)
+    if (ei_iceberg_open(&s->table, t, e) != 0 || travel(t, at, e) != 0 ||
+        check_names(t, t->schema, e) != 0 || map_columns(s, t, e) != 0)
         return -1;
     s->version = ei_iceberg_id(t->snapshot);
     s->id = t->snapshot != NULL ? ei_arena_printf(&s->memory, "%" PRId64, s->version) : "";

@@ -57,17 +57,26 @@ static const char *refuse_outside(const struct ei_iceberg_table *t, const char *
     return NULL;
 }
 
+/* A relative path began at its writer's working directory. The table's location shows which one
+ * that was, or else a directory of that name above the table. */
+static const char *anchor(struct ei_arena *a, const struct ei_iceberg_table *t, const char *path) {
+    const char *location = t->metadata.location, *above = NULL;
+    location += strncmp(location, "./", 2) == 0 ? 2 : 0;
+    path += strncmp(path, "./", 2) == 0 ? 2 : 0;
+    if (strncmp(path, location, strlen(location)) == 0)
+        return ei_arena_printf(a, "%s%s", t->root, path + strlen(location));
+    const char *first = ei_arena_printf(a, "/%.*s/", (int)strcspn(path, "/"), path);
+    for (const char *at = t->root; (at = strstr(at, first)) != NULL; at++)
+        above = at;
+    return above != NULL ? ei_arena_printf(a, "%.*s/%s", (int)(above - t->root), t->root, path)
+                         : path;
+}
+
 const char *ei_iceberg_resolve(struct ei_arena *a, const struct ei_iceberg_table *t,
                                const char *stored, struct ei_error *e) {
-    const char *path = without_file_scheme(stored), *location = t->metadata.location;
-    /* A relative location was relative to its writer's working directory. */
-    if (!ei_is_absolute(path) && strstr(path, ":/") == NULL && location != NULL) {
-        location += strncmp(location, "./", 2) == 0 ? 2 : 0;
-        path += strncmp(path, "./", 2) == 0 ? 2 : 0;
-        size_t len = strlen(location);
-        if (strncmp(path, location, len) == 0)
-            path = ei_arena_printf(a, "%s%s", t->root, path + len);
-    }
+    const char *path = without_file_scheme(stored);
+    if (path[0] != '/' && strstr(path, ":/") == NULL)
+        path = anchor(a, t, path);
     if (!ei_is_absolute(path)) {
         (void)ei_fail(e, EI_UNSUPPORTED,
                       "table %s names %s, which is neither an absolute path nor on a supported "

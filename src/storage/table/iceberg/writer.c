@@ -43,6 +43,20 @@ static const char *choice(struct ei_transaction *t, const char *option, const ch
                          : ei_iceberg_property(&s->planned.table.metadata, property, otherwise);
 }
 
+/* DuckDB would store it as a plain binary, which Spark cannot read as a fixed. */
+static int refuse_fixed(const struct ei_transaction *t, const struct ei_field *f,
+                        struct ei_error *e) {
+    for (size_t i = 0; i < f->children.count; i++)
+        if (refuse_fixed(t, &f->children.items[i], e) != 0)
+            return -1;
+    return f->type != EI_FIELD_FIXED
+               ? 0
+               : ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
+                            "cannot write the Iceberg table %s: its column %s has the type "
+                            "fixed[%u], which can only be read",
+                            t->table.name, f->name, f->length);
+}
+
 static int check_writable(struct ei_transaction *t, const struct ei_iceberg_metadata *m,
                           struct ei_error *e) {
     static const char *const OPTIONS[] = {"output-spec-id", "validate-from-snapshot-id",
@@ -109,7 +123,11 @@ static int lay_out(struct ei_transaction *t, struct ei_iceberg_commit *planned,
     if (bytes != NULL && (!ei_iceberg_parse_number(bytes, &l->file_bytes) || l->file_bytes <= 0))
         return unsupported(t, "write.target-file-size-bytes", bytes, e);
     l->data_directory = ei_iceberg_commit_directory(planned, "data", e);
-    return l->data_directory == NULL || check_writable(t, m, e) != 0 ? -1 : choose_mode(t, m, e);
+    if (l->data_directory == NULL || check_writable(t, m, e) != 0 || choose_mode(t, m, e) != 0)
+        return -1;
+    bool only_deletes = t->operation == EI_OPERATION_TRUNCATE ||
+                        (t->operation == EI_OPERATION_DELETE && l->marks_rows);
+    return only_deletes ? 0 : refuse_fixed(t, &t->metadata.schema, e);
 }
 
 static int begin(struct ei_transaction *t, struct ei_error *e) {
@@ -149,9 +167,11 @@ static int add_rows(const struct ei_transaction *t, struct ei_iceberg_commit *c,
         d.operation = "append";
     else if (t->operation <= EI_OPERATION_OVERWRITE_PARTITIONS && t->added.count > 0)
         d.operation = "overwrite";
-    d.optional = t->operation == EI_OPERATION_OVERWRITE_PARTITIONS && t->added.count == 0;
     note_prefixed(a, t->settings, "spark.sql.iceberg.snapshot-property.", &d.summary);
     note_prefixed(a, t->options, "snapshot-property.", &d.summary);
+    /* An empty delete would stop the streams that read the table. */
+    d.optional = t->operation >= EI_OPERATION_OVERWRITE_PARTITIONS && t->batch.stream == NULL &&
+                 d.summary.count + t->added.count + t->removed.count + t->marked.count == 0;
     if (t->operation == EI_OPERATION_OVERWRITE_PARTITIONS)
         ei_property_set(a, &d.summary, "replace-partitions", "true");
     if (t->batch.stream != NULL) {
