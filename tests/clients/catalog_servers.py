@@ -100,9 +100,9 @@ def glue():
     return serving([installed(BUILD + "/python/bin/moto_server"), "-H", "127.0.0.1", "-p", str(port)], port)
 
 
-def minio(key, secret):
+def minio(key, secret, port=None):
     """It has one bucket, named bucket."""
-    port, folder = free_port(), temporary()
+    port, folder = port or free_port(), temporary()
     os.makedirs(folder + "/data/bucket")
     return serving(
         [installed(HERE + "/build/minio/bin/minio"), "server", "--address", f"127.0.0.1:{port}", "data"],

@@ -15,6 +15,7 @@ fuzz_targets = {
   'xml': [runtime_dep],
   'connector': [connector_dep],
   'delta': [table_dep],
+  'iceberg': [table_dep],
   'java_store': [connector_dep],
   'csv_cut': [text_dep],
   'json_walk': [text_dep],

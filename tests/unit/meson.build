@@ -10,6 +10,7 @@ unit_tests = {
   'schema': [schema_dep],
   'table': [table_dep],
   'table_facts': [source_dep],
+  'iceberg': [table_dep],
   'table_input': [source_dep],
   'growing': [source_dep],
   'survey': [source_dep],

@@ -1,0 +1,213 @@
+"""Iceberg tables from Spark SQL and `eider sql`. pyiceberg reads what Eider writes, and writes what it cannot."""
+import glob
+import json
+import os
+import time
+import warnings
+from unittest import mock
+
+from harness import temporary
+from iceberg_history import served_catalog
+from spark_session import connect, enter_client_python, error_of, main
+
+CLUSTER = SPARK = None
+MARKING = "'write.delete.mode'='merge-on-read', 'write.update.mode'='merge-on-read'"
+LATER = "TIMESTAMP '2200-01-01 00:00:00'"
+
+
+def session():
+    global SPARK
+    SPARK = SPARK or connect()
+    return SPARK
+
+
+def sql(*statements):
+    """The rows of the last one, sorted."""
+    return sorted(map(tuple, [session().sql(statement).collect() for statement in statements][-1]), key=repr)
+
+
+def ids(source):
+    return sorted(row[0] for row in sql(f"SELECT id FROM {source}"))
+
+
+def refused(statement, words):
+    error = error_of(lambda: sql(statement))
+    assert words in error, f"{statement}: {error}"
+
+
+def load(name):
+    return served_catalog(CLUSTER).load_table(f"default.{name}")
+
+
+def test_every_type_as_a_partition_and_a_bound():
+    values = {"a": "true", "b": "-7", "c": "-9000000000", "d": "float(-1.5)", "e": "2.5D", "f": "-1.28",
+              "g": "123456789012345678901234.56", "h": "DATE '1969-12-31'", "i": "TIMESTAMP '1969-12-31 23:59:59.5'",
+              "j": "TIMESTAMP_NTZ '2024-02-29 10:00:00'", "k": "'a/b = ü 0123456789abcdef'", "l": "X'00FF'"}
+    items = ", ".join(f"if(id = 1, {value}, NULL) AS {name}" for name, value in values.items())
+    query = f"SELECT id, {items}, named_struct('x', array(id), 'y', map('k', id)) AS `n 1` FROM range(2)"
+    sql(f"CREATE TABLE kinds USING iceberg PARTITIONED BY ({', '.join(values)}) AS {query}")
+    everything = " AND ".join(f"{name} = {value}" for name, value in values.items())
+    assert sql("SELECT * FROM kinds") == sql(query) and ids(f"kinds WHERE {everything}") == [1]
+    table = load("kinds")
+    row = table.scan("k = 'a/b = ü 0123456789abcdef' AND f < 0.00").to_arrow().to_pylist()[0]
+    assert row["n 1"] == {"x": [1], "y": [("k", 1)]}
+    file = next(f for f in table.inspect.files().to_pylist() if f["partition"]["a"])
+    assert file["partition"] == {name: row[name] for name in values}
+    for name in values:
+        bounds = file["readable_metrics"][name]
+        wanted = ("a/b = ü 01234567", "a/b = ü 01234568") if name == "k" else (row[name], row[name])
+        assert (bounds["lower_bound"], bounds["upper_bound"], bounds["null_value_count"]) == (*wanted, 0), name
+
+
+def test_evolution():
+    sql("CREATE TABLE grown (id INT NOT NULL, s STRUCT<a: INT, b: STRING>) USING iceberg",
+        "INSERT INTO grown VALUES (1, named_struct('a', 1, 'b', 'old'))", "ALTER TABLE grown DROP COLUMN s.b",
+        "ALTER TABLE grown ADD COLUMN s.b STRING FIRST", "ALTER TABLE grown ALTER COLUMN s.a TYPE BIGINT",
+        "ALTER TABLE grown SET IDENTIFIER FIELDS id", "ALTER TABLE grown WRITE ORDERED BY s.a DESC",
+        "ALTER TABLE grown ADD PARTITION FIELD bucket(4, id)")
+    for clause, words in [("ALTER COLUMN s.a TYPE INT", "change column type"), ("DROP COLUMN s.a", "sort order"),
+                          ("ADD COLUMN n INT NOT NULL", "NOT NULL"), ("ALTER COLUMN id DROP NOT NULL", "identifier"),
+                          ("ADD COLUMN n INT DEFAULT 5", "format-version"),
+                          ("SET TBLPROPERTIES ('format-version'='1')", "downgrade")]:
+        refused(f"ALTER TABLE grown {clause}", words)
+    sql("ALTER TABLE grown SET TBLPROPERTIES ('format-version'='3')", "ALTER TABLE grown ADD COLUMN n INT DEFAULT 5",
+        "ALTER TABLE grown ALTER COLUMN n SET DEFAULT 6", "INSERT INTO grown (id) VALUES (2)")
+    assert sql("SELECT id, s.a, s.b, n FROM grown") == [(1, 1, None, 5), (2, None, None, 6)]
+    table = load("grown")
+    assert (table.schema().identifier_field_ids, table.spec().fields[0].name) == ([1], "id_bucket_4")
+    assert str(table.sort_order().fields[0]) == "3 DESC NULLS LAST"
+    assert sql("REPLACE TABLE grown USING iceberg AS SELECT 'x' AS id", "SELECT * FROM grown") == [("x",)]
+    assert sql(f"SELECT s.b FROM grown VERSION AS OF {table.snapshots()[0].snapshot_id}") == [("old",)]
+
+
+def test_equality_deletes_and_files_without_ids():
+    import pyarrow.parquet
+    from pyiceberg import manifest, typedef
+    sql("CREATE TABLE upserted (id BIGINT, key STRING) USING iceberg")
+    table = load("upserted")
+    data, keys = table.location() + "/imported.parquet", table.location() + "/keys.parquet"
+    pyarrow.parquet.write_table(pyarrow.table({"key": ["a", "b", None], "id": [1, 2, 3]}), data)
+    table.add_files([data])
+    pyarrow.parquet.write_table(pyarrow.table({"key": ["a", None]}, table.schema().select("key").as_arrow()), keys)
+    deletes = manifest.DataFile.from_args(
+        content=manifest.DataFileContent.EQUALITY_DELETES, file_path=keys, file_format="PARQUET", equality_ids=[2],
+        partition=typedef.Record(), record_count=2, file_size_in_bytes=os.path.getsize(keys))
+    deletes.spec_id = 0
+    with mock.patch.object(manifest.ManifestWriterV2, "content", lambda _: manifest.ManifestContent.DELETES), \
+            table.transaction() as transaction, transaction.update_snapshot().fast_append() as snapshot:
+        snapshot.append_data_file(deletes)
+    sql("INSERT INTO upserted VALUES (4, 'a')", "ALTER TABLE upserted RENAME COLUMN key TO name")
+    assert sql("SELECT * FROM upserted") == [(2, "b"), (4, "a")] and sql("SELECT count(*) FROM upserted") == [(2,)]
+    assert sql("ALTER TABLE upserted DROP COLUMN name", "SELECT * FROM upserted") == [(2,), (4,)]
+    done = sql("CALL system.rewrite_data_files('upserted', options => map('rewrite-all', 'true'))")[0]
+    assert (done[0], done[1], done[4]) == (2, 1, 1) and ids("upserted") == [2, 4]
+
+
+def test_branches_tags_and_rollbacks():
+    sql("CREATE TABLE forked USING iceberg AS SELECT 1 AS id", "ALTER TABLE forked CREATE TAG one RETAIN 2 DAYS",
+        "ALTER TABLE forked CREATE BRANCH audit WITH SNAPSHOT RETENTION 3 SNAPSHOTS 1 HOURS",
+        "INSERT INTO default.forked.branch_audit VALUES (2), (3)",
+        "DELETE FROM default.forked.branch_audit WHERE id = 3")
+    first, _, last = (s.snapshot_id for s in load("forked").snapshots())
+    assert sql("SELECT * FROM default.forked.refs") == [
+        ("audit", "BRANCH", last, None, 3, 3600000), ("main", "BRANCH", first, None, None, None),
+        ("one", "TAG", first, 172800000, None, None)]
+    assert (ids("forked"), ids("forked VERSION AS OF 'audit'")) == ([1], [1, 2])
+    refused("ALTER TABLE forked CREATE TAG one", "already exists")
+    refused("ALTER TABLE forked DROP BRANCH one", "no branch one")
+    refused(f"CALL system.rollback_to_snapshot('forked', {last})", "not an ancestor")
+    assert sql("CALL spark_catalog.system.fast_forward('default.forked', 'main', 'audit')") == [("main", first, last)]
+    assert (ids("forked"), ids("default.forked.tag_one")) == ([1, 2], [1])
+    refused("CALL system.fast_forward('forked', 'main', 'one')", "not an ancestor")
+    assert CLUSTER.csv(f"CALL system.rollback_to_snapshot('forked', {first})")[1] == [(str(last), str(first))]
+    assert sql("CALL system.set_current_snapshot(ref => 'audit', table => 'forked')") == [(first, last)]
+    moment = load("forked").snapshots()[1].timestamp_ms
+    assert sql(f"CALL system.rollback_to_timestamp('forked', timestamp_millis({moment}))") == [(last, first)]
+    assert sql(f"CALL system.expire_snapshots('forked', {LATER})") == [(0,) * 6]
+    sql("ALTER TABLE forked DROP BRANCH audit", f"CALL system.expire_snapshots('forked', {LATER})")
+    assert len(glob.glob(load("forked").location() + "/data/*")) == 1 and ids("forked") == [1]
+    refused("CALL system.cherrypick_snapshot('forked', 1)", "cherrypick_snapshot is not supported")
+    refused("CALL system.expire_snapshots('forked', retain_last => 'few')", "retain_last")
+
+
+def test_maintenance():
+    path = temporary() + "/t"
+    sql(f"CREATE TABLE kept (id BIGINT, p BIGINT) USING iceberg PARTITIONED BY (p) LOCATION '{path}' "
+        f"TBLPROPERTIES ({MARKING})",
+        *(f"INSERT INTO kept SELECT id, id % 2 FROM range({n}, {n + 10}, 1, 1)" for n in (0, 10)),
+        "DELETE FROM kept WHERE id = 0", "DELETE FROM kept WHERE id IN (2, 3)")
+    assert sql("SELECT file_format, record_count FROM default.kept.delete_files") == [("PARQUET", 1), ("PARQUET", 2)]
+    summary = load("kept").current_snapshot().summary
+    assert [summary[f"{key}-position-deletes"] for key in ("added", "removed", "total")] == ["3", "1", "3"]
+    assert sql("ALTER TABLE kept SET TBLPROPERTIES ('format-version'='3')",
+               "CALL system.rewrite_position_delete_files('kept', map('rewrite-all', 'true'))")[0][:2] == (2, 2)
+    assert sql("SELECT file_format, record_count FROM default.kept.delete_files") == [("PUFFIN", 1), ("PUFFIN", 2)]
+    assert sql("CALL system.rewrite_manifests('kept')") == [(2, 1)]
+    assert sql("CALL system.rewrite_data_files('kept', 'sort', 'id DESC', map('min-input-files', '2'), 'p = 1')"
+               )[0][:2] == (2, 1)
+    assert [row.id for row in session().table("kept").where("p = 1").collect()] == [19, 17, 15, 13, 11, 9, 7, 5, 1]
+    assert sql("SELECT partition.p, file_count, position_delete_record_count FROM default.kept.partitions") == [
+        (0, 2, 2), (1, 1, 0)]
+    assert CLUSTER.sql(f"CALL system.expire_snapshots('kept', {LATER})").rows[0][:3] == (2, 3, 0)
+    for name in ("old", "new"):
+        os.mknod(f"{path}/data/p=1/{name}.parquet")
+    for file in glob.glob(f"{path}/**", recursive=True):
+        os.utime(file, None if "new.p" in file else (0, time.time() - 4 * 86400))
+    refused("CALL system.remove_orphan_files('kept', current_timestamp())", "24 hours")
+    orphans = [(f"{path}/data/p=1/old.parquet",)]
+    assert sql("CALL system.remove_orphan_files('kept', dry_run => true)") == orphans
+    assert sql("CALL system.remove_orphan_files('kept')") == orphans and not os.path.exists(orphans[0][0])
+    assert ids(f"iceberg.`{path}`") == sorted(load("kept").scan().to_arrow()["id"].to_pylist()) == [1, *range(4, 20)]
+
+
+def test_damaged_and_unsupported_files_are_named():
+    from pyiceberg.types import FixedType
+    path = temporary() + "/t"
+    sql(f"CREATE TABLE frail USING iceberg LOCATION '{path}' TBLPROPERTIES ('format-version'='3', {MARKING}) "
+        "AS SELECT * FROM range(0, 5, 1, 1)", "DELETE FROM frail WHERE id = 1")
+    table = load("frail")
+    snapshot, metadata = table.current_snapshot(), table.metadata_location
+
+    def error_with(file, change):
+        with open(file, "r+b") as f:
+            whole = f.read()
+            f.truncate(os.pwrite(f.fileno(), change(whole), 0))
+            error = CLUSTER.error("FROM frail")[1]
+            f.truncate(os.pwrite(f.fileno(), whole, 0))
+        return error
+
+    for file in (metadata, snapshot.manifest_list, *(m.manifest_path for m in snapshot.manifests(table.io))):
+        assert file in error_with(file, lambda whole: whole[:-30]), file
+        if file != metadata:  # only the header, which ends with the sync marker
+            assert file in error_with(file, lambda whole: whole[:whole.index(whole[-16:]) + 16]), file
+    assert '"geometry"' in error_with(metadata, lambda whole: whole.replace(b'"long"', b'"geometry"'))
+    assert "version 4" in error_with(metadata, lambda m: json.dumps({**json.loads(m), "format-version": 4}).encode())
+    assert ids("frail") == [0, 2, 3, 4]
+    sql("ALTER TABLE frail SET TBLPROPERTIES ('write.format.default'='orc')")
+    refused("INSERT INTO frail VALUES (1)", "write.format.default=orc")
+    load("frail").update_schema().add_column("code", FixedType(2)).commit()
+    sql("ALTER TABLE frail UNSET TBLPROPERTIES ('write.format.default')")
+    refused("UPDATE frail SET code = X'0001'", "fixed[2]")
+
+
+def test_a_stream_between_tables_takes_each_row_once():
+    checkpoint = temporary()
+
+    def run():
+        session().readStream.table("spring").writeStream.format("iceberg").trigger(availableNow=True).option(
+            "checkpointLocation", checkpoint).toTable("pond").awaitTermination()
+
+    sql("CREATE TABLE spring USING iceberg AS SELECT 1 AS id", "CREATE TABLE pond (id INT) USING iceberg")
+    run()
+    sql("INSERT INTO spring VALUES (2)",
+        "CALL system.rewrite_data_files('spring', options => map('rewrite-all', 'true'))")
+    run()
+    os.remove(max(glob.glob(f"{checkpoint}/commits/[0-9]*")))
+    run()
+    assert ids("pond") == [1, 2]
+
+
+if __name__ == "__main__":
+    enter_client_python()
+    warnings.simplefilter("ignore")
+    main(globals())
