@@ -186,6 +186,7 @@ struct ei_prepared {
     struct ei_setting setting; /* SET: what holds from now on; owned; name NULL: nothing new */
     bool has_rows;
     struct ei_local_rows rows;
+    struct ei_table_rows result; /* the answer once the change is made, if it has a row */
     char *doubts[EI_DOUBTS_MAX]; /* about how its files are read: warnings of the answer */
     size_t doubt_count;
 };

@@ -4,20 +4,16 @@
 #include "foundation/base/mem.h"
 #include "storage/table/iceberg/table.h"
 
-#include <inttypes.h>
-
-static void report(const struct ei_prepare_input *in, const struct ei_iceberg_snapshot *s,
-                   struct ei_local_rows *rows) {
-    static const char *const COLUMNS[] = {"current_snapshot_id", "total_records_count",
-                                          "total_data_files_count"};
-    const int64_t values[] = {ei_iceberg_id(s), ei_iceberg_summary_number(s, "total-records"),
-                              ei_iceberg_summary_number(s, "total-data-files")};
-    for (size_t i = 0; i < EI_ARRAY_LEN(COLUMNS); i++) {
-        ei_plan_schema_add(&rows->schema, COLUMNS[i], "BIGINT");
-        ei_local_cell(rows, values[i] != EI_ICEBERG_NONE
-                                ? ei_arena_printf(in->arena, "%" PRId64, values[i])
-                                : NULL);
-    }
+static void report(const struct ei_iceberg_snapshot *s, struct ei_table_rows *out) {
+    const int64_t numbers[] = {ei_iceberg_id(s), ei_iceberg_summary_number(s, "total-records"),
+                               ei_iceberg_summary_number(s, "total-data-files")};
+    struct ei_value row[EI_ARRAY_LEN(numbers)];
+    for (size_t i = 0; i < EI_ARRAY_LEN(numbers); i++)
+        row[i] = numbers[i] != EI_ICEBERG_NONE ? ei_value_integer(numbers[i]) : EI_NULL_VALUE;
+    out->schema = ei_schema_of_ddl(
+        &out->memory,
+        "current_snapshot_id BIGINT, total_records_count BIGINT, total_data_files_count BIGINT");
+    ei_table_rows_add(out, row);
 }
 
 int ei_register_iceberg(const struct ei_prepare_input *in, const char *key, const char *file,
@@ -40,7 +36,7 @@ int ei_register_iceberg(const struct ei_prepare_input *in, const char *key, cons
         return ei_fail_as(e, EI_EXISTS, EI_CONDITION_THERE, "table %s exists already", key);
     if (ei_iceberg_open(&ref, &t, e) == 0) {
         d.location = ei_arena_strdup(in->arena, t.root);
-        report(in, t.snapshot, &out->rows);
+        report(t.snapshot, &out->result);
         loaded = ei_definition_load(in, &d, e);
     }
     ei_iceberg_close(&t);

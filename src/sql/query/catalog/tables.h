@@ -51,7 +51,7 @@ int ei_change_rows(const struct ei_prepare_input *in, const struct ei_table_defi
 
 /* ---- register.c ---- */
 
-/* Plans the entry of an Iceberg table whose metadata file exists. out->rows describes it. */
+/* Plans the entry of an Iceberg table whose metadata file exists. out->result describes it. */
 int ei_register_iceberg(const struct ei_prepare_input *in, const char *key, const char *file,
                         struct ei_prepared *out, struct ei_error *e);
 

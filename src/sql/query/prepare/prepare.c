@@ -39,6 +39,7 @@ void ei_prepared_release(struct ei_prepared *p) {
     free(p->settings);
     ei_setting_release(&p->setting);
     ei_local_rows_release(&p->rows);
+    ei_table_rows_release(&p->result);
     *p = (struct ei_prepared){0};
 }
 

@@ -165,6 +165,7 @@ void ei_retry_end(struct ei_query *q);       /* the next one has its turn */
 
 /* commit.c */
 void ei_commit_write(struct ei_query *q);
+void ei_answer_result(struct ei_query *q, const struct ei_table_rows *result); /* of a procedure */
 /* Of a query that is DONE: what its tasks wrote goes. */
 void ei_commit_abandon(struct ei_query *q);
 

@@ -39,8 +39,8 @@ static void on_changed(struct ei_query *q) {
         ei_query_maybe_free(q);
     else if (q->work_rc == 0 && q->prepared.repeats)
         ei_query_again(q);
-    else if (q->work_rc == 0 && q->prepared.rows.count > 0)
-        ei_answer_local_rows(q);
+    else if (q->work_rc == 0 && q->prepared.result.count > 0)
+        ei_answer_result(q, q->answer.result = &q->prepared.result);
     else if (q->work_rc == 0)
         ei_answer_nothing(q);
     else if (lost && q->prepared.after == EI_AFTER_STATS && q->master_changed)

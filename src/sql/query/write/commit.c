@@ -55,7 +55,7 @@ static void put_value(const struct ei_field *f, struct ei_value v, struct ei_buf
     ei_buf_putc(out, f->type == EI_FIELD_LIST ? ']' : '}');
 }
 
-static void answer_result(struct ei_query *q, const struct ei_table_rows *result) {
+void ei_answer_result(struct ei_query *q, const struct ei_table_rows *result) {
     struct ei_local_rows *out = &q->prepared.rows;
     const struct ei_field_list fields = result->schema.children;
     for (size_t i = 0; i < fields.count; i++) {
@@ -93,7 +93,7 @@ static void answer_transaction(struct ei_query *q, struct ei_transaction *t) {
     ei_maintenance_schedule(q, t);
     q->answer.result = &t->result;
     if (t->operation >= EI_OPERATION_ALTER)
-        answer_result(q, &t->result);
+        ei_answer_result(q, &t->result);
     else
         ei_answer_count(q, (uint64_t)affected);
 }
