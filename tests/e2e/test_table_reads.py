@@ -168,6 +168,33 @@ def test_skipped_files_are_not_opened():
         assert frame.where(where).count() > 0, where
     small = spark.read.parquet(f"{HOME}/small.parquet").where("name = 'a'")
     assert [frame.join(small, frame.p == small.k, how).count() for how in ("inner", "semi")] == [30, 30]
+    assert rows(f"SELECT sum(p) FROM delta_scan('{path}') t(p, id) WHERE id = 0 AND n.a < 3") == [(3,)]
+    small.createOrReplaceTempView("small")
+    for change in (
+        "UPDATE {} SET x = 0 WHERE id = 1",
+        "DELETE FROM {} WHERE id = 2",
+        "MERGE INTO {} t USING small s ON t.id = s.id WHEN MATCHED THEN DELETE",
+        "MERGE INTO {} t USING small s ON t.id = s.id WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN "
+        "INSERT (id, p) VALUES (s.id, 7)",
+    ):
+        spark.sql(change.format(f"delta.`{path}`"))
+    assert [frame.where(where).count() for where in ("p IN (0, 2)", "p = 7")] == [27, 2]
+
+
+def test_random_joins_with_and_without_skipping():
+    path, rng = delta("joins", *(values(i, i + 10) for i in range(0, 60, 10)), partition_by=["p"]), random.Random(3)
+    pq.write_table(pa.table({"k": [0, 2, None, 25, 45], "v": [1, None, 2, 2, 3]}), f"{HOME}/other.parquet")
+    filters = ["true", "t.id < 15", "t.p = 2", "t.p IS NULL", "o.v = 2", "o.v IS NULL", "(o.v = 1 OR t.id > 50)"]
+    tables = ["{} t", "{} t(p, id)", "(SELECT id AS p, p AS id FROM {}) t(id, p)", "(FROM {} ORDER BY id LIMIT 30) t"]
+    for _ in sample(list(range(200)), 20):
+        sides = rng.sample([("t.id", rng.choice(tables)), ("o.v", f"'{HOME}/other.parquet' o")], 2)
+        kind = rng.choice(["INNER", "LEFT", "RIGHT", "FULL", "SEMI", "ANTI"])
+        seen = [f for f in filters if kind not in ("SEMI", "ANTI") or sides[1][0][:2] not in f]
+        on = f"t.{rng.choice(['p', 'id'])} {rng.choice(['=', '=', 'IS NOT DISTINCT FROM'])} o.k"
+        joined = f"{sides[0][1]} {kind} JOIN {sides[1][1]} ON {on} AND {rng.choice(filters)}"
+        sql = f"SELECT count(*), sum({sides[0][0]}) FROM {joined} WHERE {rng.choice(seen)}"
+        answers = [rows(sql.format(f"delta_scan('{path}', skip_files := {skip})")) for skip in (True, False)]
+        assert answers[0] == answers[1], sql
 
 
 def add_deletes(table, columns, ids, content):

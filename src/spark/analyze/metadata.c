@@ -26,9 +26,12 @@ static const struct ei_rel *with_hidden(struct ei_compiler *c, struct ei_rel *re
  * none. */
 static const struct ei_rel *expose(struct ei_compiler *c, const struct ei_rel *rel, bool qualified,
                                    struct search *s) {
-    if (rel == NULL || (rel->kind == EI_REL_ALIAS && !qualified &&
-                        (rel->columns.count == 0 ||
-                         !ei_has_qualifier(c, rel->columns.items, s->parts.items, s->place))))
+    if (rel == NULL)
+        return NULL;
+    bool renames =
+        rel->kind == EI_REL_ALIAS && rel->columns.count > 0 &&
+        rel->columns.items->qualifier.items != rel->input->columns.items->qualifier.items;
+    if (renames && !qualified && !ei_has_qualifier(c, rel->columns.items, s->parts.items, s->place))
         return NULL;
     for (size_t i = 0; rel->kind == EI_REL_SCAN && qualified && i < rel->scan.metadata.count; i++)
         if (ei_same_name(c, rel->scan.metadata.items[i].name, s->parts.items[s->place])) {
@@ -40,7 +43,7 @@ static const struct ei_rel *expose(struct ei_compiler *c, const struct ei_rel *r
     if (!join && rel->kind != EI_REL_ALIAS &&
         (!ei_is_transparent(rel) || rel->kind == EI_REL_CACHED))
         return NULL;
-    const struct ei_rel *left = expose(c, rel->input, qualified || rel->kind == EI_REL_ALIAS, s);
+    const struct ei_rel *left = expose(c, rel->input, qualified || renames, s);
     bool has_right = join && rel->columns.count > rel->input->columns.count;
     const struct ei_rel *right = has_right ? expose(c, rel->right, qualified, s) : NULL;
     if (left == NULL && right == NULL)

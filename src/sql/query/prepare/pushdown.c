@@ -41,7 +41,8 @@ static const struct {
  * that is the level before. */
 struct level {
     struct json_object *select, *item;
-    bool only_in_join; /* it is the right side of a semi join, which nothing else can name */
+    bool
+        only_in_join; /* it is the right side of a semi or anti join, which nothing else can name */
     bool shares_names; /* a join with USING merges columns */
     bool adds_nulls; /* an outer join, here or at a level before, makes rows without the table's */
     struct json_object *conditions[JOINS_MAX]; /* of joins that drop the rows that fail them */
@@ -103,13 +104,12 @@ static bool find_in_join(struct search *s, struct json_object *join, struct leve
         return false;
     out->shares_names |= ei_tree_len(ei_tree_get(join, "using_columns")) > 0;
     bool left = find_item(s, ei_tree_get(join, "left"), out, budget);
-    if (!left &&
-        (strcmp(type, "ANTI") == 0 || !find_item(s, ei_tree_get(join, "right"), out, budget)))
+    if (!left && !find_item(s, ei_tree_get(join, "right"), out, budget))
         return false;
-    out->only_in_join |= !left && strcmp(type, "SEMI") == 0;
+    out->only_in_join |= !left && ei_word_in(type, "SEMI ANTI");
     s->lossy = true;
     out->adds_nulls |= ei_word_in(type, left ? "RIGHT FULL" : "LEFT FULL");
-    if (ei_word_in(type, left ? "INNER RIGHT SEMI" : "INNER LEFT SEMI") &&
+    if (ei_word_in(type, left ? "INNER RIGHT SEMI" : "INNER LEFT SEMI ANTI") &&
         (!out->only_in_join || out->condition_count == 0) && out->condition_count < JOINS_MAX)
         out->conditions[out->condition_count++] = ei_tree_get(join, "condition");
     return true;
@@ -117,8 +117,7 @@ static bool find_in_join(struct search *s, struct json_object *join, struct leve
 
 static bool find_item(struct search *s, struct json_object *from, struct level *out,
                       size_t budget) {
-    if (ei_tree_get(from, "sample") != NULL ||
-        ei_tree_len(ei_tree_get(from, "column_name_alias")) > 0)
+    if (ei_tree_get(from, "sample") != NULL)
         return false;
     if (ei_tree_is(from, "type", "JOIN"))
         return find_in_join(s, from, out, budget);
@@ -157,6 +156,38 @@ static bool find_levels(void *search, struct json_object *node) {
 static size_t column_of(const struct search *s, size_t level, struct json_object *node);
 static size_t column_named(const struct search *s, size_t level, const char *name);
 
+static bool is_plain_star(const struct level *l) {
+    struct json_object *list = ei_tree_get(l->select, "select_list"), *item = ei_tree_at(list, 0);
+    return ei_tree_is(item, "class", "STAR") && ei_tree_len(list) == 1 &&
+           l->item == ei_tree_get(l->select, "from_table") && !ei_tree_flag(item, "columns") &&
+           ei_tree_get(item, "expr") == NULL && ei_tree_str(item, "relation_name")[0] == '\0' &&
+           ei_tree_len(ei_tree_get(item, "exclude_list")) == 0 &&
+           ei_tree_len(ei_tree_get(item, "qualified_exclude_list")) == 0 &&
+           ei_tree_len(ei_tree_get(item, "replace_list")) == 0 &&
+           ei_tree_len(ei_tree_get(item, "rename_list")) == 0;
+}
+
+static bool find_expansion(void *found, struct json_object *node) {
+    *(bool *)found |= ei_tree_is(node, "class", "STAR") ||
+                      ei_word_in(ei_tree_str(node, "function_name"), "unnest unlist");
+    return !*(bool *)found;
+}
+
+/* The column at this place among those of a level's item, which is a subquery. */
+static size_t column_at(const struct search *s, size_t level, size_t place) {
+    while (level > 0 && is_plain_star(&s->levels[level - 1]))
+        level--;
+    for (size_t i = 0; level == 0 && i < s->input->n_columns; i++)
+        if (strstr(s->input->columns[i]->name, EI_SUBFIELD_MARK) == NULL && place-- == 0)
+            return i;
+    if (level == 0)
+        return s->input->n_columns;
+    struct json_object *list = ei_tree_get(s->levels[level - 1].select, "select_list");
+    bool unknown = s->levels[level - 1].only_in_join || place >= ei_tree_len(list);
+    ei_tree_walk(list, find_expansion, &unknown);
+    return unknown ? s->input->n_columns : column_of(s, level - 1, ei_tree_at(list, place));
+}
+
 /* The column of that name among those that a level's SELECT puts out. */
 static size_t output_named(const struct search *s, size_t level, const char *name) {
     const struct level *l = &s->levels[level];
@@ -164,17 +195,8 @@ static size_t output_named(const struct search *s, size_t level, const char *nam
     for (size_t i = 0; !l->only_in_join && i < ei_tree_len(list); i++) {
         struct json_object *item = ei_tree_at(list, i);
         const char *alias = ei_tree_str(item, "alias");
-        if (ei_tree_is(item, "class", "STAR")) {
-            bool plain = ei_tree_len(list) == 1 &&
-                         l->item == ei_tree_get(l->select, "from_table") &&
-                         !ei_tree_flag(item, "columns") && ei_tree_get(item, "expr") == NULL &&
-                         ei_tree_str(item, "relation_name")[0] == '\0' &&
-                         ei_tree_len(ei_tree_get(item, "exclude_list")) == 0 &&
-                         ei_tree_len(ei_tree_get(item, "qualified_exclude_list")) == 0 &&
-                         ei_tree_len(ei_tree_get(item, "replace_list")) == 0 &&
-                         ei_tree_len(ei_tree_get(item, "rename_list")) == 0;
-            return plain ? column_named(s, level, name) : s->input->n_columns;
-        }
+        if (ei_tree_is(item, "class", "STAR"))
+            return is_plain_star(l) ? column_named(s, level, name) : s->input->n_columns;
         if (alias[0] == '\0' && !ei_tree_is_ref(item))
             break; /* unnest() and COLUMNS() make names of their own */
         if (strcasecmp(alias[0] != '\0' ? alias
@@ -185,13 +207,22 @@ static size_t output_named(const struct search *s, size_t level, const char *nam
     return s->input->n_columns;
 }
 
-/* The same among those of a level's item. */
+/* The same among those of a level's item. In t(a, b), the first columns have other names. */
 static size_t column_named(const struct search *s, size_t level, const char *name) {
+    struct json_object *aliases = ei_tree_get(s->levels[level].item, "column_name_alias");
     size_t i = 0;
+    for (size_t place = 0; level > 0 && place < ei_tree_len(aliases); place++)
+        if (strcasecmp(json_object_get_string(ei_tree_at(aliases, place)), name) == 0)
+            return column_at(s, level, place);
     if (level > 0)
-        return output_named(s, level - 1, name);
-    while (i < s->input->n_columns && strcasecmp(s->input->columns[i]->name, name) != 0)
-        i++;
+        return ei_tree_len(aliases) > 0 ? s->input->n_columns : output_named(s, level - 1, name);
+    for (size_t place = 0; i < s->input->n_columns; i++) {
+        const char *own = s->input->columns[i]->name;
+        if (place < ei_tree_len(aliases) && strstr(own, EI_SUBFIELD_MARK) == NULL)
+            own = json_object_get_string(ei_tree_at(aliases, place++));
+        if (strcasecmp(own, name) == 0)
+            break;
+    }
     return i;
 }
 
