@@ -198,7 +198,7 @@ static int encode_union(struct encoder *w, const struct ei_avro_node *n, struct 
 static int encode(struct encoder *w, const struct ei_avro_node *n, struct value v) {
     if (n->kind == EI_AVRO_UNION)
         return encode_union(w, n, v);
-    if (is_null(v))
+    if (v.vector == NULL || is_null(v))
         return n->kind == EI_AVRO_NULL
                    ? 0
                    : mismatch(w, v, "it is null or missing, which its Avro type does not allow");

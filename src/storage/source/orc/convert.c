@@ -64,7 +64,7 @@ static void from_real(struct ei_orc_reader *r, double value, struct ei_file_colu
         ei_file_column_set_real(to, row, value);
     else if (!is_integer(to->kind))
         through_text(r, EI_TYPE(DOUBLE), &value, to, row);
-    else if (value >= -0x1p63 && value < 0x1p63)
+    else if (value >= (double)INT64_MIN && value < (double)INT64_MAX)
         set_number(to, row, (int64_t)value);
 }
 
@@ -72,9 +72,11 @@ static void from_time(struct ei_orc_reader *r, enum ei_spark_kind kind, int64_t 
                       struct ei_file_column *to, size_t row) {
     const struct ei_zone *zone = &r->request.clock->zone;
     int64_t local = kind == EI_SPARK_TIMESTAMP ? ei_zone_local(zone, value) : value;
-    if (to->kind == EI_SPARK_STRING)
-        through_text(r, kind == EI_SPARK_DATE ? EI_TYPE(DATE) : EI_TYPE(TIMESTAMP_NTZ),
-                     kind == EI_SPARK_DATE ? (void *)&(int32_t){(int32_t)value} : &local, to, row);
+    const int32_t days = (int32_t)value;
+    if (to->kind == EI_SPARK_STRING && kind == EI_SPARK_DATE)
+        through_text(r, EI_TYPE(DATE), &days, to, row);
+    else if (to->kind == EI_SPARK_STRING)
+        through_text(r, EI_TYPE(TIMESTAMP_NTZ), &local, to, row);
     else if (to->kind == EI_SPARK_DATE)
         ei_file_column_set_integer(to, row, ei_floor_div(local, EI_DAY_MICROS));
     else if (!__builtin_mul_overflow(value, EI_DAY_MICROS, &local))

@@ -97,7 +97,8 @@ void ei_orc_put_integers(struct ei_buf *out, const int64_t *values, size_t count
 }
 
 void ei_orc_put_decimal(struct ei_buf *out, __int128 value) {
-    unsigned __int128 rest = (unsigned __int128)value << 1 ^ (unsigned __int128)(value >> 127);
+    unsigned __int128 rest =
+        (unsigned __int128)value << 1 ^ (value < 0 ? ~(unsigned __int128)0 : 0);
     for (; rest > UINT64_MAX; rest >>= 7)
         ei_buf_putc(out, (char)(rest | 0x80));
     ei_avro_put_varint(out, (uint64_t)rest);

@@ -214,7 +214,7 @@ static int read_slice(struct ei_orc_slices *s, struct ei_error *e) {
     s->request.end_row = slice->end;
     if (slice->file_size == 0)
         return 0;
-    if (s->reader == NULL && open_file(slice->path, slice->file_size, &s->file, e) != 0)
+    if (s->file.path == NULL && open_file(slice->path, slice->file_size, &s->file, e) != 0)
         return -1;
     int rows = s->reader != NULL || ei_orc_reader_create(&s->request, &s->reader, e) == 0
                    ? ei_orc_reader_next(s->reader, duckdb_vector_size(), e)

@@ -14,7 +14,7 @@ static inline void ei_avro_put_varint(struct ei_buf *b, uint64_t value) {
 }
 
 static inline void ei_avro_put_long(struct ei_buf *b, int64_t value) {
-    ei_avro_put_varint(b, (uint64_t)value << 1 ^ (uint64_t)(value >> 63));
+    ei_avro_put_varint(b, (uint64_t)value << 1 ^ (value < 0 ? UINT64_MAX : 0));
 }
 
 static inline void ei_avro_put_bytes(struct ei_buf *b, const void *data, size_t len) {

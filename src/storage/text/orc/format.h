@@ -54,7 +54,7 @@ enum { ORC_MINIMUM_UTC = 3, ORC_MAXIMUM_UTC };
 /* clang-format on */
 
 static inline uint64_t ei_orc_zigzag(int64_t n) {
-    return (uint64_t)n << 1 ^ (uint64_t)(n >> 63);
+    return (uint64_t)n << 1 ^ (n < 0 ? UINT64_MAX : 0);
 }
 
 static inline int64_t ei_orc_unzigzag(uint64_t n) {
