@@ -128,7 +128,12 @@ def test_delta_options():
         t.save(f"SELECT {version}L id", "append", txnAppId="loader", txnVersion=version)
     t.has((0,), (9,), (1,), (2,))
     t.save("SELECT 'a' text", "overwrite", overwriteSchema=True)
-    t.has(("a",))
+    spark().sql("SELECT 'b' text").write.saveAsTable("adopted", "delta", "append", path=t.path + "/")
+    t.has(("a",), ("b",))
+    same(rows("SELECT count(*) FROM adopted"), [(2,)])
+    refuses(f"CREATE TABLE above (a INT) USING delta LOCATION '{CLUSTER.home}/tables'", "not empty")
+    refuses(lambda: spark().range(1).write.save(CLUSTER.directory + "/new/t", "delta"), "own directory")
+    assert not os.path.exists(CLUSTER.directory + "/new")
 
 
 def check_row_changes(kind, properties):
@@ -289,6 +294,17 @@ def test_by_name():
         spark().sql(f"DROP TABLE {kind}_t")
     spark().sql("CREATE TABLE kept (a INT) USING iceberg TBLPROPERTIES ('write.data.path' = '%s/x')" % CLUSTER.home)
     refuses("INSERT INTO kept VALUES (1)", CLUSTER.home + "/x")
+
+
+def test_privileges():
+    ann = CLUSTER.person("ann")[0]
+    CLUSTER.sql("CREATE TABLE guarded USING delta AS SELECT 1 AS a")
+    CLUSTER.sql("GRANT SELECT, INSERT ON guarded TO ann")
+    for sql in ["INSERT INTO guarded VALUES (2)", "INSERT OVERWRITE guarded VALUES (3)", "DELETE FROM guarded",
+                "TRUNCATE guarded", "ALTER TABLE guarded SET TBLPROPERTIES ('a' = 'b')", "OPTIMIZE guarded"]:
+        done = CLUSTER.cli("sql", sql, env=ann)
+        assert done.returncode == 0 if "INTO" in sql else "may not" in done.stderr, (sql, done.stderr)
+    same(rows("FROM guarded"), [(1,), (2,)])
 
 
 def test_branches():

@@ -359,7 +359,7 @@ static int save_into(struct ei_compiler *c, struct ei_object *o, struct ei_save 
     if (save.by_name && !is_word(ei_new_format(c, o, save.format), o->format))
         return EI_REFUSE(c, "The format \"%s\" is not that of the table %s, which is \"%s\"",
                          save.format, ei_object_title(c, o), o->format);
-    if (save.path != NULL && !is_word(o->location, save.path))
+    if (save.path != NULL && (o->location == NULL || strcmp(o->location, save.path) != 0))
         return EI_REFUSE(c, "The option path=%s is not the location of the table %s", save.path,
                          ei_object_title(c, o));
     save.mode = save.mode == EI_SAVE_ADD ? EI_SAVE_ADD : EI_SAVE_OVERWRITE;
@@ -390,6 +390,7 @@ static int save_new(struct ei_compiler *c, struct ei_object *o, const struct ei_
         return ei_spark_fail(
             c->fail, EI_SPARK_FAIL_ILLEGAL,
             "'overwriteSchema' cannot be used in dynamic partition overwrite mode.");
+    bool may_adopt = o->kind == EI_OBJECT_MISSING && save->path != NULL && is_word(format, "delta");
     int go = ei_make_room(c, o, save->mode);
     if (go <= 0)
         return go;
@@ -397,7 +398,18 @@ static int save_new(struct ei_compiler *c, struct ei_object *o, const struct ei_
     o->partition_by = save->keys;
     o->properties = save->properties;
     o->location = save->path;
-    return ei_open_create(c, o, save, rows, out);
+    struct ei_object *there = may_adopt ? ei_find_by_path(c, "delta", save->path) : o;
+    if (there == NULL)
+        return -1;
+    if (!ei_is_open(there) ||
+        (save->mode != EI_SAVE_IGNORE && !keeps_definition(c, there, save, true, false)))
+        return ei_open_create(c, o, save, rows, out);
+    /* The table at that path gets the rows, and then the name. */
+    if (save->mode != EI_SAVE_IGNORE &&
+        (ei_read_object(c, there) == NULL || save_into(c, there, *save, rows, out) != 0))
+        return -1;
+    o->partition_by = (struct ei_strings){0};
+    return ei_open_create(c, o, &(struct ei_save){.mode = EI_SAVE_IGNORE}, NULL, out);
 }
 
 int ei_save_open(struct ei_compiler *c, struct ei_strings name, struct ei_save save,

@@ -125,11 +125,24 @@ static const char *with_identity(const struct ei_table_write *x, const struct ei
                 rows->values[column]);
 }
 
+static bool contains_variant(const struct ei_field *f) {
+    for (size_t i = 0; i < f->children.count; i++)
+        if (f->children.items[i].type == EI_FIELD_VARIANT ||
+            contains_variant(&f->children.items[i]))
+            return true;
+    return false;
+}
+
 static int add_column(const struct ei_table_write *x, const struct ei_row_source *rows, size_t i,
                       struct ei_strings *items, struct ei_strings *generated) {
     struct ei_arena *a = x->in->arena;
     const struct ei_table_column *column = &x->table->columns.items[i];
     const char *name = ei_quoted_name(a, column->name), *value = rows->values[i];
+    if (contains_variant(&x->t->metadata.schema.children.items[i]))
+        return ei_fail(x->e, EI_UNSUPPORTED,
+                       "column %s of table %s cannot be written, because it has a VARIANT inside: "
+                       "only a whole column can be one",
+                       name, x->table->key);
     for (size_t k = 0; k < x->t->layout.rules.count; k++) {
         const struct ei_column_rule *rule = &x->t->layout.rules.items[k];
         if (rule->field_id != x->t->metadata.schema.children.items[i].id)
@@ -186,7 +199,7 @@ static const char *rows_sql(const struct ei_table_write *x, const struct ei_row_
 /* ---- as the files store them ---- */
 
 static bool is_stored_otherwise(const struct ei_field *f) {
-    bool other = f->type == EI_FIELD_VARIANT;
+    bool other = false;
     for (size_t i = 0; !other && i < f->children.count; i++) {
         const struct ei_field *child = &f->children.items[i];
         other =
@@ -198,10 +211,10 @@ static bool is_stored_otherwise(const struct ei_field *f) {
 static const char *stored(struct ei_arena *a, const struct ei_field *f, const char *value) {
     const struct ei_field *children = f->children.items;
     struct ei_strings items = {0};
-    if (!is_stored_otherwise(f))
-        return value;
     if (f->type == EI_FIELD_VARIANT)
         return TEXT("CAST(%s AS VARIANT)", value);
+    if (!is_stored_otherwise(f))
+        return value;
     if (f->type == EI_FIELD_LIST)
         return TEXT("list_transform(%s, lambda eider_x: %s)", value,
                     stored(a, children, "eider_x"));

@@ -119,6 +119,24 @@ static int take_statement(struct ei_table_write *x) {
     return 0;
 }
 
+/* VACUUM would delete the files that were there before. */
+static int check_empty(const struct ei_table_write *x, const struct ei_storage *storage) {
+    const struct ei_table_definition *d = x->table;
+    struct ei_storage_list list = {0};
+    if (strcasecmp(d->format, "delta") != 0 || ei_table_is_own(d) ||
+        ei_table_name_is_path(d->name) || x->s->or_replace || x->s->call.procedure != NULL)
+        return 0;
+    int rc = ei_storage_list(storage, d->location, &list, x->e);
+    for (size_t i = 0; rc == 0 && i < list.count; i++)
+        if (strchr("._", list.items[i].name[0]) == NULL)
+            rc = ei_fail_as(x->e, EI_EXISTS, EI_CONDITION_EXISTS,
+                            "the location %s is not empty, and is no Delta table: choose another, "
+                            "or use CONVERT TO DELTA",
+                            d->location);
+    ei_storage_list_release(&list);
+    return rc;
+}
+
 int ei_table_write_open(struct ei_table_write *x, const struct ei_table_definition *there,
                         enum ei_operation operation) {
     const struct ei_prepare_input *in = x->in;
@@ -139,6 +157,8 @@ int ei_table_write_open(struct ei_table_write *x, const struct ei_table_definiti
             ei_table_name_is_path(d->name) ? EI_CONDITION_THERE : EI_CONDITION_EXISTS,
             "there is a table at %s already: use CREATE OR REPLACE, or another location",
             base->directory);
+    if (base == NULL && check_empty(x, &ref.storage) != 0)
+        return -1;
     if (creates && base != NULL)
         operation = x->s->commit.replaces_schema ? EI_OPERATION_OVERWRITE : EI_OPERATION_REPLACE;
     x->out->write = ei_transaction_create(&ref, base != NULL ? base->directory : d->location, base);

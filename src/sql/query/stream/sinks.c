@@ -109,9 +109,11 @@ static int create_table(struct ei_attempt *t, const char *none, struct ei_error 
     struct ei_prepare_input in;
     if (ei_streaming_input(t->s, &in, e) != 0)
         return -1;
+    in.arena = &t->memory;
     /* Unlike CREATE TABLE, a stream does not need its table's database to exist. */
     if (create.table.catalog == NULL && database != NULL && !ei_database_is_default(database) &&
-        ei_connection_find(&in, database) == NULL)
+        ei_connection_find(&in, database) == NULL &&
+        ei_table_resolve(&in, create.table, true, &(struct ei_error){0}) == NULL)
         create.table = (struct ei_table_name){.name = t->s->sink.table};
     int rc = ei_catalog_failure(in.catalog, e);
     ei_streaming_input_release(&in);

@@ -36,6 +36,9 @@ static int check_only_data(const struct ei_write *w, struct ei_error *e) {
 static int check_place(const struct ei_write *w, struct ei_error *e) {
     char *beside = ei_write_parent(w->data_dir), *parent = ei_write_parent(w->target);
     char *ours = realpath(beside, NULL), *real = realpath(parent, NULL);
+    for (char *slash; real == NULL && (slash = strrchr(parent, '/')) != NULL;
+         real = realpath(parent, NULL))
+        *slash = '\0';
     bool inside =
         real != NULL && ours != NULL && strcmp(ours, "/") != 0 && ei_path_rest(real, ours) != NULL;
     free(ours);
@@ -114,7 +117,9 @@ static int stage(struct ei_write *w, struct ei_error *e) {
     ei_swap_recover(w->target);
     follow_target(w);
     ei_rights_return(r);
-    if (check_place(w, e) != 0)
+    if (check_place(w, e) != 0 ||
+        (w->transaction != NULL &&
+         (ei_storage_mkdirs(&w->storage, w->target, e) != 0 || check_place(w, e) != 0)))
         return -1;
     ei_rights_take(r);
     int rc = check_target(w, e) == 0 ? check_sticky(w, r, e) : -1;

@@ -62,6 +62,8 @@ static int make_staging(const struct ei_write *w, struct ei_error *e) {
 }
 
 static int stage(struct ei_write *w, struct ei_error *e) {
+    if (w->transaction != NULL && ei_storage_mkdirs(&w->storage, w->target, e) != 0)
+        return -1;
     struct ei_far *f = take_hers(w);
     bool trusted = w->own || (w->transaction != NULL && !ei_is_store_uri(w->target));
     if (ei_agent_give(f, trusted ? 0 : check_target(f, w, e)) != 0)

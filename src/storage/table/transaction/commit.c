@@ -107,7 +107,7 @@ const char *ei_transaction_root(const struct ei_transaction *t) {
 
 int ei_transaction_stage(struct ei_write *w, struct ei_error *e) {
     w->target = ei_strdup(ei_transaction_root(w->transaction));
-    return ei_storage_mkdirs(&w->storage, w->target, e) == 0 ? ei_staging_begin(w, e) : -1;
+    return ei_staging_begin(w, e);
 }
 
 /* ---- the commit ---- */
