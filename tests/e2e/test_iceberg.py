@@ -207,6 +207,18 @@ def test_a_stream_between_tables_takes_each_row_once():
     assert ids("pond") == [1, 2]
 
 
+def test_in_the_store():
+    """It comes last, since all new tables then lie there."""
+    assert CLUSTER.cli("store", "create").returncode == 0
+    sql(f"CREATE TABLE stored (id BIGINT) USING iceberg TBLPROPERTIES ({MARKING})",
+        *(f"INSERT INTO stored SELECT * FROM range({n}, {n + 2}, 1, 1)" for n in (0, 2, 4)),
+        "UPDATE stored SET id = 9 WHERE id = 2")
+    assert ids("stored") == [0, 1, 3, 4, 5, 9] and load("stored").location().startswith("hdfs:")
+    assert sql("CALL system.rewrite_data_files('stored')", f"CALL system.expire_snapshots('stored', {LATER})"
+               )[0][:2] == (4, 1)
+    assert ids("stored") == [0, 1, 3, 4, 5, 9]
+
+
 if __name__ == "__main__":
     enter_client_python()
     warnings.simplefilter("ignore")

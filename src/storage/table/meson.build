@@ -5,7 +5,7 @@ foreach folder, names : {
             'history', 'json', 'load', 'log', 'manifests', 'operation', 'optimize', 'paths', 'procedures', 'properties',
             'restore', 'rows', 'state', 'stats', 'upkeep', 'vacuum', 'writer'],
   'directory': ['batch', 'claim', 'directory', 'local', 'marker_commit', 'model', 'names', 'partitions', 'staging', 'uri'],
-  'iceberg': ['commit', 'define', 'entries', 'expire', 'format', 'inspect', 'layout', 'manifest_read', 'manifest_write',
+  'iceberg': ['cache', 'commit', 'define', 'entries', 'expire', 'format', 'inspect', 'layout', 'manifest_read', 'manifest_write',
     'metadata', 'plan', 'positions', 'procedures', 'refs', 'rewrite', 'snapshot', 'summary', 'table', 'types', 'updates', 'values', 'writer'],
   'manifest': ['commit', 'expire', 'format', 'manifest'],
   'remote': ['remote'],

@@ -264,6 +264,10 @@ static int summarize(struct ei_arena *a, struct ei_iceberg_entries entries,
     for (size_t i = 0; i < spec->count; i++)
         if (find_range(a, entries, i, &out->ranges.items[i], e) != 0)
             return -1;
+    /* Readers disagree about the order of UUIDs, and take a range without bounds for all NULLs. */
+    for (size_t i = 0; i < spec->count; i++)
+        if (entries.items[0].spec->types.items[i].type == EI_FIELD_UUID)
+            out->ranges = (struct ei_iceberg_ranges){0};
     return 0;
 }
 

@@ -244,7 +244,8 @@ static int add_data_file(void *data, const struct ei_iceberg_entry *f, struct ei
 
 /* ---- manifests ---- */
 
-static int visit(struct planner *p, const struct ei_iceberg_manifest *m, struct ei_error *e) {
+static int choose(struct planner *p, const struct ei_iceberg_manifest *m,
+                  struct ei_iceberg_manifests *chosen, struct ei_error *e) {
     const struct ei_iceberg_spec *spec = ei_iceberg_spec(&p->table->metadata, m->spec_id);
     const struct ei_row_summary rows = {.rows = EI_COUNT_UNKNOWN,
                                         .spec = &spec->fields,
@@ -260,12 +261,13 @@ static int visit(struct planner *p, const struct ei_iceberg_manifest *m, struct 
             ? data && (m->snapshot_id == p->commit->id || m->snapshot_id == EI_ICEBERG_NONE)
             : ei_iceberg_has_live_files(m) &&
                   ei_predicate_match(p->scan->filter, &rows) != EI_MATCH_NONE;
-    return wanted ? ei_iceberg_each_entry(p->table, m, data ? add_data_file : index_delete, p, e)
-                  : 0;
+    if (wanted)
+        EI_LIST_ADD(&p->memory, chosen, *m);
+    return 0;
 }
 
 static int run(struct planner *p, const struct ei_iceberg_snapshot *s, struct ei_error *e) {
-    struct ei_iceberg_manifests manifests = {0};
+    struct ei_iceberg_manifests manifests = {0}, chosen = {0}; /* those of deletes first */
     choose_columns(p, p->table->schema);
     p->stats.count = p->columns.count;
     p->stats.items = ei_arena_calloc(&p->memory, p->stats.count, sizeof *p->stats.items);
@@ -276,7 +278,12 @@ static int run(struct planner *p, const struct ei_iceberg_snapshot *s, struct ei
     for (int content = EI_ICEBERG_POSITIONS; content >= EI_ICEBERG_DATA; content--)
         for (size_t i = 0; rc == 0 && i < manifests.count; i++)
             if (manifests.items[i].content == content)
-                rc = visit(p, &manifests.items[i], e);
+                rc = choose(p, &manifests.items[i], &chosen, e);
+    ei_iceberg_prefetch(p->table, chosen);
+    for (size_t i = 0; rc == 0 && i < chosen.count; i++)
+        rc = ei_iceberg_each_entry(
+            p->table, &chosen.items[i],
+            chosen.items[i].content == EI_ICEBERG_DATA ? add_data_file : index_delete, p, e);
     ei_map_release(&p->stats_by_id);
     ei_map_release(&p->by_path);
     ei_map_release(&p->by_partition);

@@ -184,6 +184,8 @@ static int carry_group(struct producer *p, const struct ei_iceberg_spec *spec,
     bool clusters =
         p->d->clustered == spec && group.count > 0 &&
         (group.count > 1 || manifests_for(p, live_files(group.items), group.items->bytes) > 1);
+    if (merges || clusters)
+        ei_iceberg_prefetch(&p->c->table, group);
     for (size_t i = 0; i < group.count; i++) {
         const struct ei_iceberg_manifest *m = &group.items[i];
         p->hit = clusters || (merges && is_small(p, m)) || lacks_counts(m);

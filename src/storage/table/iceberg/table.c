@@ -3,7 +3,6 @@
 
 #include "foundation/base/mem.h"
 #include "foundation/model/shelf.h"
-#include "sql/duck/memo.h"
 #include "storage/names/names.h"
 
 #include <inttypes.h>
@@ -113,18 +112,10 @@ int ei_iceberg_unreadable(const char *what, const char *path, struct ei_error *e
         "cannot read the Iceberg %s %s", what, path);
 }
 
-/* The kernel caches local files. */
 static int read_file(const struct ei_iceberg_table *t, const char *what, const char *path,
                      bool immutable, struct ei_buf *out, struct ei_error *e) {
-    struct ei_memo *memo = immutable && ei_is_far(path) ? t->ref.memo : NULL;
-    const char *user = t->ref.storage.user.name;
-    char *key = ei_asprintf("iceberg %s %s", user != NULL ? user : "", path);
-    int found = 1;
-    ei_buf_clear(out);
-    if (!ei_memo_get(memo, key, out) &&
-        (found = ei_storage_read(&t->ref.storage, path, out, e)) > 0)
-        ei_memo_put(memo, key, out->data, out->len);
-    free(key);
+    int found =
+        (immutable ? ei_iceberg_read_cached : ei_storage_read)(&t->ref.storage, path, out, e);
     if (found == 0)
         return ei_fail_as(e, EI_INPUT_MISSING, EI_CONDITION_FILE,
                           "the Iceberg %s %s of table %s is missing", what, path, t->ref.name);

@@ -59,6 +59,14 @@ static inline bool ei_iceberg_has_live_files(const struct ei_iceberg_manifest *m
     return m->files[EI_ICEBERG_ADDED] != 0 || m->files[EI_ICEBERG_EXISTING] != 0;
 }
 
+/* ---- cache.c ---- */
+
+/* As ei_storage_read, for a file that never changes. */
+int ei_iceberg_read_cached(const struct ei_storage *s, const char *path, struct ei_buf *out,
+                           struct ei_error *e);
+/* Reads manifests into the cache, several at once, since an object store is slow to answer. */
+void ei_iceberg_prefetch(const struct ei_iceberg_table *t, struct ei_iceberg_manifests manifests);
+
 /* ---- plan.c. The `origin` of a delete is its struct ei_iceberg_entry. ---- */
 
 /* One for each field of the spec, or NULL if the manifest list does not have them. */
