@@ -9,6 +9,7 @@ import urllib.request
 import catalog_servers as servers
 import catalog_checks as checks
 import lakehouse_spark
+import other_stores
 import spark_session
 from catalog_checks import ICEBERG, Session, catalog
 from catalog_mocks import LossyProxy
@@ -22,6 +23,7 @@ os.environ.update(
     AWS_EC2_METADATA_DISABLED="true",
     AWS_ACCESS_KEY_ID="cluster",
     AWS_SECRET_ACCESS_KEY="cluster-secret",
+    AWS_ENDPOINT_URL="http://127.0.0.1:9",  # only a catalog knows where its store is
     AWS_DEFAULT_REGION="us-east-1",
 )
 CLUSTER = None
@@ -49,7 +51,7 @@ def share_with_deltalake(s):
     s.run("DROP TABLE orders")
 
 
-def test_rest():
+def test_rest_and_hadoop_on_minio():
     with servers.minio(KEY, SECRET) as store:
         endpoint = f"http://127.0.0.1:{store}"
         with servers.rest(
@@ -75,6 +77,10 @@ def test_rest():
             checks.check_table(s, "USING iceberg")
             checks.check_commits(s, proxy, b"add-snapshot")
             share_with_pyiceberg(s, options)
+        keys = {"s3.endpoint": endpoint, "s3.access-key-id": KEY, "s3.secret-access-key": SECRET}
+        s = Session(catalog("files", ICEBERG, {"type": "hadoop", "warehouse": "s3a://bucket/files", **keys}))
+        checks.check_databases(s, "files", nested=True, properties=False)
+        checks.check_table(s, "USING iceberg", renames=False)
 
 
 def check_hive(version, options):
@@ -129,17 +135,32 @@ def test_glue():
 
 
 def test_unity():
-    with servers.unity() as port:
+    store = other_stores.OtherStores()
+    keys = {
+        "bucketPath": "s3://bucket",
+        "region": other_stores.REGION,
+        "accessKey": other_stores.KEY,
+        "secretKey": other_stores.SECRET,
+        "sessionToken": "fixed",
+    }  # with a token it calls no STS
+    with servers.unity("".join(f"s3.{name}.0={value}\n" for name, value in keys.items())) as port:
         uri = f"http://127.0.0.1:{port}"
         urllib.request.urlopen(
             urllib.request.Request(
                 uri + "/api/2.1/unity-catalog/catalogs", b'{"name": "unity"}', {"Content-Type": "application/json"}
             )
         ).close()
-        s = Session(catalog("unity", "io.unitycatalog.spark.UCSingleCatalog", {"uri": uri, "token": ""}))
+        s = Session(
+            catalog(
+                "unity",
+                "io.unitycatalog.spark.UCSingleCatalog",
+                {"uri": uri, "token": "", "s3.endpoint": store.environment["AWS_ENDPOINT_URL"]},
+            )
+        )
         checks.check_databases(s, "unity")
         checks.check_table(s, f"USING delta LOCATION '{temporary()}'", renames=False)
         share_with_deltalake(s)
+        checks.check_table(s, "USING delta LOCATION 's3://bucket/orders'", renames=False)
         s.refuses("CREATE TABLE managed (id INT) USING delta", "LOCATION")
         s.run(
             f"CREATE TABLE plain USING parquet PARTITIONED BY (k) LOCATION '{temporary()}' AS SELECT 1 AS k, 2.5 AS n"

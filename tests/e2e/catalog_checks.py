@@ -117,7 +117,14 @@ def check_partitions(s):
     )
     s.refuses("ALTER TABLE sales ADD PARTITION (day = 'c', hour = 1)", "exists already")
     s.gives("SHOW PARTITIONS sales PARTITION (hour = 1)", *(f"Day={day}/hour=1" for day in ("a%2Fb", "c", "e", "own")))
-    s.gives(f"SELECT * FROM parquet.`{elsewhere}`", 3)
+    s.gives(f"SELECT id FROM sales WHERE input_file_name() LIKE '%{elsewhere}/%'", 3)
+    shutil.copytree(f"{home}/Day=c/hour=2", elsewhere + "/inside")
+    s.run(
+        f"ALTER TABLE sales ADD PARTITION (day = 'x', hour = 7) LOCATION '{elsewhere}/inside' "
+        f"PARTITION (day = 'y', hour = 7) LOCATION '{elsewhere}/inside'"
+    )
+    s.gives("SELECT id, day FROM sales WHERE day > 'd'", (3, "own"), (5, "x"), (5, "y"))
+    s.run("ALTER TABLE sales DROP PARTITION (hour = 7)")
     shutil.copytree(f"{home}/Day=c/hour=1", f"{home}/Day=new/hour=09")
     s.run(
         "INSERT OVERWRITE sales PARTITION (day = 'c', hour) VALUES (6, 2)",

@@ -9,7 +9,7 @@ import other_stores
 import spark_session
 from catalog_checks import ICEBERG, Session, catalog
 from catalog_mocks import Glue, LossyProxy, RestCatalog
-from harness import temporary
+from harness import sample, temporary
 
 spark_session.enter_client_python()
 CLUSTER = None
@@ -174,10 +174,29 @@ def test_plain_tables_in_a_metastore():
     ):
         CLUSTER.sql(statement)
     assert rows("SHOW PARTITIONS glue.one.t") == [["day=2026-01-02"]] and rows("SELECT id FROM glue.one.t") == [[2]]
+    s.run("ALTER TABLE t ADD PARTITION (day = '2020-01-01') LOCATION 's3://bucket/forbidden'")
+    s.refuses("SELECT id FROM t WHERE day > '2025-01-01' UNION ALL SELECT id FROM t", "403")
+    s.gives("SELECT id FROM t WHERE day > '2025-01-01'", 2)  # so the other partition is not even listed
+    s.gives("SELECT id FROM t WHERE day = '2027-01-01'")
     server.tables["one"]["t"]["StorageDescriptor"]["BucketColumns"] = ["id"]
     s.refuses("INSERT INTO t VALUES (3, NULL)", "buckets")
     server.tables["one"]["t"]["Parameters"]["transactional"] = "true"
     s.refuses("SELECT * FROM t", "transactional")
+
+
+def test_metastore_on_s3():
+    """With the keys of the connection."""
+    port = Glue().server_port
+    url = f"glue://us-east-1?glue.endpoint=http://127.0.0.1:{port}&warehouse=s3://bucket/glue"
+    url += f"&s3.access-key-id={other_stores.KEY}&s3.secret-access-key={other_stores.SECRET}"
+    CLUSTER.sql(f"CREATE CONNECTION cloud SECRET '{url}'")
+    CLUSTER.sql("CREATE DATABASE cloud.d")
+    for using in sample(["orc", "delta", "avro"], 3):
+        CLUSTER.sql(f"CREATE TABLE cloud.d.t USING {using} PARTITIONED BY (k) AS SELECT 1 AS id, 'a' AS k")
+        CLUSTER.sql("INSERT OVERWRITE cloud.d.t VALUES (2, 'a'), (3, 'b')")
+        assert rows("FROM cloud.d.t ORDER BY id") == [[2, "a"], [3, "b"]]
+        CLUSTER.sql("DROP TABLE cloud.d.t")
+        assert not [key for key in STORE.objects if key.startswith("glue/d.db/t/")]
 
 
 def test_own_catalog_follows_other_engines():

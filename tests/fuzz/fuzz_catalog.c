@@ -14,7 +14,7 @@ static void use_plain(struct ei_arena *a, const struct ei_table_definition *d, c
         ei_partition_parse(a, d, path, &p.values) && p.values.count == d->partition_by.count;
     for (size_t i = 0; i < d->columns.count; i++)
         values[i] = "c";
-    (void)ei_plain_read_sql(a, d, (struct ei_partitions){&p, whole}, d->options);
+    (void)ei_plain_read_sql(a, d, (struct ei_partitions){&p, whole}, d->options, whole);
     (void)ei_plain_write_sql(a, d, values);
     (void)ei_plain_write_options(a, d, d->options);
     (void)ei_partition_matches(d, p.values, d->properties);

@@ -4,6 +4,7 @@
 #include "foundation/base/mem.h"
 #include "spark/io/snapshots.h"
 #include "spark/streaming/streaming.h"
+#include "spark/commands/metastore.h"
 
 #include <json-c/json.h>
 #include <string.h>
@@ -125,7 +126,8 @@ static const struct ei_rel *scan(struct ei_compiler *c, struct ei_object *o) {
     struct ei_rel *rel = stored.count > 0 ? ei_rel_scan_of(c, from, &stored) : ei_rel_scan(c, from);
     if (rel == NULL)
         return NULL;
-    rel->scan.of_files = plain && !o->cached && ei_column_place(c, o->columns, "filename") < 0;
+    rel->scan.of_files = (plain || ei_in_metastore(o)) && !o->cached &&
+                         ei_column_place(c, o->columns, "filename") < 0;
     struct ei_column_definitions found = ei_columns_of_rows(c, rel);
     for (size_t i = 0; i < found.count; i++) {
         struct ei_attribute *a = &rel->columns.items[i];
@@ -285,7 +287,13 @@ static const struct ei_rel *read_named(struct ei_compiler *c, const struct ei_re
         return read_files(c, table);
     if (o->kind == EI_OBJECT_MISSING || o->kind > EI_OBJECT_TEMPORARY)
         return ei_no_table(c, name);
-    return table->table.streaming && o->kind == EI_OBJECT_EXTERNAL && o->layout != NULL
+    if (table->table.streaming && ei_in_metastore(o) &&
+        (o->hive || o->definition->metastore.unreadable != NULL))
+        return ei_unsupported(
+            c, "Reading the table %s as a stream is not supported: read its directory",
+            ei_object_title(c, o));
+    return table->table.streaming && o->kind == EI_OBJECT_EXTERNAL &&
+                   (o->layout != NULL || ei_in_metastore(o))
                ? read_directory(c, o)
                : ei_read_object(c, o);
 }

@@ -63,6 +63,7 @@ int ei_metastore_create(struct ei_compiler *c, struct ei_object *o, bool replace
                         const struct ei_rel *rows, struct ei_spark_deed *deed) {
     if (o->format == NULL || o->format[0] == '\0')
         o->format = o->hive ? "hive" : ei_compiler_setting(c, "spark.sql.sources.default");
+    o->hive |= strcasecmp(o->format, "textfile") == 0;
     if ((strcasecmp(o->format, "hive") == 0 && take_hive_options(c, o) != 0) ||
         (!o->hive && ei_io_options(c, o->format, rows != NULL, o->options,
                                    &(struct ei_file_options){0}) == NULL) ||

@@ -185,7 +185,8 @@ int ei_cache_table(struct ei_compiler *c, const struct ei_spark_command *command
         (command->if_exists ? ei_find_table : ei_need_table)(c, command->name);
     if (o != NULL && o->view != NULL)
         *(caches ? &deed->persists : &deed->unpersists) = o->view->relation;
-    else if (o != NULL && (o->kind == EI_OBJECT_MANAGED || o->kind == EI_OBJECT_EXTERNAL))
+    else if (o != NULL && o->attached == NULL &&
+             (o->kind == EI_OBJECT_MANAGED || o->kind == EI_OBJECT_EXTERNAL))
         (void)ei_deed_add_for(c, deed, caches ? EI_STATEMENT_CACHE : EI_STATEMENT_UNCACHE, o);
     return o != NULL ? 0 : -1;
 }

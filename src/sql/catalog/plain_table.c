@@ -4,6 +4,7 @@
 #include "sql/catalog/hive_table.h"
 #include "sql/runtime/files/layout.h"
 #include "storage/schema/schema.h"
+#include "foundation/base/map.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -163,81 +164,111 @@ static void put_options(const struct ei_table_definition *d, struct ei_options s
     ei_buf_puts(text, skips_line ? "&quote=&sep=%1E%1F%1E" : "");
 }
 
-static const char *read_call(struct ei_arena *a, const struct ei_table_definition *d,
-                             const char *paths, bool with_keys, struct ei_options settings) {
+struct reading {
+    const struct ei_table_definition *d;
+    struct ei_options settings;
+    bool with_filename;
+    struct ei_buf sql;
+};
+
+/* The paths are one constant, since each constant is a large node of the parse tree. */
+static const char *read_call(struct ei_arena *a, const struct reading *r, const char *paths,
+                             const char *names) {
+    const struct ei_table_definition *d = r->d;
     bool own = strcmp(d->format, "parquet") == 0 || strcmp(d->format, "avro") == 0 ||
                strcmp(d->format, "orc") == 0;
     struct ei_buf options = {0}, schema = {0};
     ei_buf_puts(&schema, is_text(d) ? ", " LINE " VARCHAR" : "");
     for (const struct ei_table_column *c = d->columns.items;
          c < d->columns.items + d->columns.count; c++)
-        if (ei_catalog_key_index(d, c) >= 0 ? with_keys : !is_text(d))
+        if (ei_catalog_key_index(d, c) >= 0 || !is_text(d))
             ei_buf_printf(&schema, ", %s %s", ei_quoted_name(a, c->name), c->type);
-    put_options(d, settings, &options);
+    put_options(d, r->settings, &options);
     ei_file_options_add(&options, "schema",
                         TEXT("STRUCT(%s)", schema.data + strspn(schema.data, ", ")));
     ei_file_options_add(&options, "ofTable", "true");
-    if (with_keys && d->partition_by.count > 0)
+    if (names == NULL && d->partition_by.count > 0)
         ei_file_options_add(&options, "basePath", d->location);
-    const char *call = TEXT("read_spark_%s(%s, options=%s)", own ? d->format : "files", paths,
-                            ei_quoted_string(a, options.data));
+    const char *call =
+        TEXT("read_spark_%s(string_split(%s, chr(10)), options=%s%s)", own ? d->format : "files",
+             ei_quoted_string(a, paths), ei_quoted_string(a, options.data),
+             names != NULL ? TEXT(", partitions=%s", ei_quoted_string(a, names)) : "");
     ei_buf_release(&options);
     ei_buf_release(&schema);
     return call;
 }
 
-/* `values` are those of one partition, or NULL if the directories tell them. */
-static void put_branch(struct ei_arena *a, const struct ei_table_definition *d, const char *paths,
-                       const char *const *values, struct ei_options settings, struct ei_buf *sql) {
-    ei_buf_puts(sql, sql->len > 0 ? " UNION ALL SELECT " : "SELECT ");
+/* A line for each directory, and unless the paths tell it, one with the name of its partition. */
+static void put_branch(struct ei_arena *a, struct reading *r, const char *paths,
+                       const char *names) {
+    const struct ei_table_definition *d = r->d;
+    const char *filename = !r->with_filename ? ""
+                           : paths != NULL   ? ", filename"
+                                             : ", '' AS filename";
+    ei_buf_puts(&r->sql, r->sql.len > 0 ? " UNION ALL SELECT " : "SELECT ");
     for (size_t i = 0, field = 0; i < d->columns.count; i++) {
         const struct ei_table_column *c = &d->columns.items[i];
         const char *name = ei_quoted_name(a, c->name), *value = name;
-        int key = ei_catalog_key_index(d, c);
-        if (paths == NULL || (key >= 0 && values != NULL))
-            value = TEXT("CAST(%s AS %s)",
-                         paths == NULL || strcmp(values[key], EI_NULL_PARTITION) == 0
-                             ? "NULL"
-                             : ei_quoted_string(a, values[key]),
-                         c->type);
-        else if (key < 0 && is_text(d))
+        bool stored = ei_catalog_key_index(d, c) < 0;
+        if (paths == NULL)
+            value = TEXT("CAST(NULL AS %s)", c->type);
+        else if (stored && is_text(d))
             value =
                 decode(a, d, ei_catalog_column_type(a, c), TEXT("eider_fields[%zu]", ++field), 1);
-        else if (key < 0 && d->spark.hive && strcmp(d->format, "csv") == 0 &&
+        else if (stored && d->spark.hive && strcmp(d->format, "csv") == 0 &&
                  strcmp(c->type, "VARCHAR") == 0)
             value = TEXT("coalesce(%s, '')", name); /* OpenCSVSerde has no NULL */
-        ei_buf_printf(sql, "%s%s AS %s", i > 0 ? ", " : "", value, name);
+        ei_buf_printf(&r->sql, "%s%s AS %s", i > 0 ? ", " : "", value, name);
     }
+    ei_buf_puts(&r->sql, filename);
     if (paths == NULL)
-        ei_buf_puts(sql, " WHERE false");
+        ei_buf_puts(&r->sql, " WHERE false");
     else if (is_text(d))
-        ei_buf_printf(sql, " FROM (SELECT *, string_split(" LINE ", %s) AS eider_fields FROM %s)",
-                      separator(a, d, 0), read_call(a, d, paths, values == NULL, settings));
+        ei_buf_printf(&r->sql,
+                      " FROM (SELECT *%s, string_split(" LINE ", %s) AS eider_fields FROM %s)",
+                      filename, separator(a, d, 0), read_call(a, r, paths, names));
     else
-        ei_buf_printf(sql, " FROM %s", read_call(a, d, paths, values == NULL, settings));
+        ei_buf_printf(&r->sql, " FROM %s", read_call(a, r, paths, names));
 }
 
-/* The partitions in their usual directories are one scan. Their paths are one constant, since each
- * constant is a large node of the parse tree. */
-const char *ei_plain_read_sql(struct ei_arena *a, const struct ei_table_definition *d,
-                              struct ei_partitions partitions, struct ei_options settings) {
-    struct ei_buf sql = {0}, usual = {0};
-    for (size_t i = 0; i < partitions.count; i++) {
-        const struct ei_partition *p = &partitions.items[i];
-        if (strcmp(p->location, TEXT("%s/%s", d->location, ei_partition_name(a, d, p->values))) ==
-            0)
-            ei_buf_printf(&usual, "%s%s", usual.len > 0 ? "\n" : "", p->location);
-        else
-            put_branch(a, d, ei_quoted_string(a, p->location), p->values.items, settings, &sql);
+static bool is_usual(struct ei_arena *a, const struct ei_table_definition *d,
+                     const struct ei_partition *p) {
+    return strcmp(p->location, TEXT("%s/%s", d->location, ei_partition_name(a, d, p->values))) == 0;
+}
+
+/* Reads the partitions that can share a scan with the first one, and returns the others. */
+static struct ei_partitions put_scan(struct ei_arena *a, struct reading *r,
+                                     struct ei_partitions all) {
+    bool usual = is_usual(a, r->d, all.items), local = all.items[0].location[0] == '/';
+    struct ei_buf paths = {0}, names = {0};
+    struct ei_partitions others = {0};
+    struct ei_map taken = {0};
+    for (const struct ei_partition *p = all.items; p < all.items + all.count; p++) {
+        if (is_usual(a, r->d, p) != usual || (p->location[0] == '/') != local ||
+            ei_map_put(&taken, p->location, r) != NULL) {
+            EI_LIST_ADD(a, &others, *p);
+            continue;
+        }
+        ei_buf_printf(&paths, "%s%s", paths.len > 0 ? "\n" : "", p->location);
+        if (!usual)
+            ei_buf_printf(&names, "%s\n", ei_partition_name(a, r->d, p->values));
     }
-    if (usual.len > 0)
-        put_branch(a, d, TEXT("string_split(%s, chr(10))", ei_quoted_string(a, usual.data)), NULL,
-                   settings, &sql);
-    else if (sql.len == 0)
-        put_branch(a, d, d->metastore.partitions ? NULL : ei_quoted_string(a, d->location), NULL,
-                   settings, &sql);
-    ei_buf_release(&usual);
-    return ei_arena_adopt(a, ei_buf_steal(&sql));
+    put_branch(a, r, paths.data, names.data);
+    ei_buf_release(&paths);
+    ei_buf_release(&names);
+    ei_map_release(&taken);
+    return others;
+}
+
+const char *ei_plain_read_sql(struct ei_arena *a, const struct ei_table_definition *d,
+                              struct ei_partitions partitions, struct ei_options settings,
+                              bool with_filename) {
+    struct reading r = {d, settings, with_filename && ei_definition_column(d, "filename") == NULL};
+    if (partitions.count == 0)
+        put_branch(a, &r, d->metastore.partitions ? NULL : d->location, NULL);
+    while (partitions.count > 0)
+        partitions = put_scan(a, &r, partitions);
+    return ei_arena_adopt(a, ei_buf_steal(&r.sql));
 }
 
 /* ---- writing ---- */

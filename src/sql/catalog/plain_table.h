@@ -17,7 +17,8 @@ bool ei_partition_matches(const struct ei_table_definition *d, struct ei_strings
 
 /* A query for its rows. `partitions` count if d->metastore says so. */
 const char *ei_plain_read_sql(struct ei_arena *a, const struct ei_table_definition *d,
-                              struct ei_partitions partitions, struct ei_options settings);
+                              struct ei_partitions partitions, struct ei_options settings,
+                              bool with_filename);
 /* The select list that a COPY writes, from an expression for each column; and the options of that
  * COPY. */
 const char *ei_plain_write_sql(struct ei_arena *a, const struct ei_table_definition *d,

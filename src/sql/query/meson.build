@@ -19,7 +19,7 @@ foreach name : ['change', 'commit', 'copy', 'graves', 'left', 'maintenance', 'ou
 endforeach
 foreach name : ['catalog', 'change', 'kinds', 'master_calls', 'tables', 'database/database', 'masters/masters', 'paths/paths',
                 'external/external', 'external/http', 'external/storage', 'hadoop/hadoop', 'rest/rest', 'unity/unity',
-                'metastore/glue', 'metastore/hive', 'metastore/metastore', 'plain/partitions', 'plain/statements']
+                'metastore/glue', 'metastore/hive', 'metastore/metastore', 'plain/partitions', 'plain/read', 'plain/statements']
   query_sources += files('catalog' / name + '.c')
 endforeach
 foreach name : ['connections', 'statements', 'write']

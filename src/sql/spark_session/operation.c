@@ -145,10 +145,8 @@ static void take_snapshot(struct ei_spark_operation *op) {
     op->process = s->process;
     op->shared[1] = ei_catalogs_setting(&op->arena, s->user, &s->settings);
     op->shared[0] = (struct ei_setting){"TimeZone", ei_spark_engine_zone(s, &op->arena)};
-    op->options = (struct ei_session_options){.user = s->user,
-                                              .access = s->access,
-                                              .settings = op->shared,
-                                              .setting_count = op->shared[1].value != NULL ? 2 : 1};
+    op->options = (struct ei_session_options){
+        .user = s->user, .access = s->access, .settings = op->shared, .setting_count = 2};
 }
 
 struct ei_spark_operation *ei_spark_operation_start(struct ei_spark_session *s,

@@ -120,7 +120,8 @@ static void set_method(const struct ei_libcurl *curl, CURL *c, struct transfer *
         (void)curl->easy_setopt(c, CURLOPT_UPLOAD, 1L);
         (void)curl->easy_setopt(c, CURLOPT_READFUNCTION, on_upload);
         (void)curl->easy_setopt(c, CURLOPT_READDATA, t);
-    } else if (strcmp(r->method, "PUT") == 0 || strcmp(r->method, "POST") == 0) {
+    } else if (strcmp(r->method, "PUT") == 0 || strcmp(r->method, "POST") == 0 ||
+               strcmp(r->method, "PATCH") == 0) {
         size_t len = r->body != NULL ? r->body->len : 0;
         (void)curl->easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)len);
         (void)curl->easy_setopt(c, CURLOPT_POSTFIELDS, len > 0 ? r->body->data : "");

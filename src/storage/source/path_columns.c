@@ -4,11 +4,14 @@
 #include "foundation/base/mem.h"
 #include "foundation/base/utf8.h"
 #include "storage/source/slice.h"
+#include "foundation/base/hash.h"
+#include "foundation/model/shelf.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <stdio.h>
 
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -82,6 +85,36 @@ void ei_facts_add_path_columns(struct ei_facts *f) {
         f->out->input->traits |= EI_INPUT_PLANS_SPLITS;
 }
 
+/* ---- directories that stand for others ---- */
+
+struct directory_key {
+    char text[32];
+};
+
+/* The keys of options match in any case, which paths do not. */
+static struct directory_key key_of(const char *path) {
+    const char *own = ei_unshelved(path), *slash = strrchr(own, '/');
+    struct directory_key key;
+    (void)snprintf(
+        key.text, sizeof key.text, "%016llx/",
+        (unsigned long long)ei_hash_bytes(own, slash != NULL ? (size_t)(slash - own) : 0));
+    return key;
+}
+
+const char *ei_partition_path(const Eider__V1__TableInput *in, const char *path) {
+    const struct directory_key key = key_of(path);
+    const char *named = ei_input_option(in, key.text);
+    return named != NULL ? named : path;
+}
+
+void ei_input_name_partition(Eider__V1__TableInput *in, const char *path, const char *name) {
+    const struct directory_key key = key_of(path);
+    char *named = ei_asprintf("/%s/", name);
+    if (!ei_input_option_is(in, key.text, named))
+        ei_input_add_option(in, key.text, named);
+    free(named);
+}
+
 /* ---- pruning ---- */
 
 /* Readers differ in what they make of other values. */
@@ -102,7 +135,9 @@ static void find_failing(const struct ei_scan_request *r, const struct ei_scan_f
     ei_buf_puts(&sql, "SELECT v FROM unnest([");
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < splits[i]->n_slices; k++)
-            put_values(&sql, &seen, plain_value(splits[i]->slices[k]->path, column->name));
+            put_values(
+                &sql, &seen,
+                plain_value(ei_partition_path(r->input, splits[i]->slices[k]->path), column->name));
     ei_buf_printf(&sql, "]) AS t(v) WHERE NOT (CAST(v AS %s) %s %s)", column->type, filter->op,
                   filter->value);
     if (seen.count > 0 && ei_rows_query(r->c, sql.data, &found, &ignored) == 0)
@@ -123,7 +158,8 @@ int ei_prune_by_path(const struct ei_scan_request *request, Eider__V1__Split *co
         find_failing(request, &request->filters[n], splits, count, &failing);
         for (size_t i = 0; failing.count > 0 && i < count; i++)
             for (size_t k = splits[i]->n_slices; k > 0; k--) {
-                char *value = plain_value(splits[i]->slices[k - 1]->path, key);
+                char *value = plain_value(
+                    ei_partition_path(request->input, splits[i]->slices[k - 1]->path), key);
                 if (value != NULL && ei_map_get(&failing, value) != NULL)
                     ei_slice_remove(splits[i], k - 1);
                 free(value);

@@ -94,10 +94,11 @@ int ei_facts_only_options(const struct ei_facts *f, const char *const *known, st
 
 void ei_facts_set_source(struct ei_facts *f, const struct ei_source *source) {
     Eider__V1__TableInput *in = f->out->input;
-    size_t kept = 0; /* conversions belong to the columns */
+    size_t kept = 0; /* conversions belong to the columns, and keys with a slash to directories */
     for (size_t i = 0; i < in->n_properties; i++) {
-        if (strncmp(in->properties[i]->key, EI_CONVERSION_OPTION, strlen(EI_CONVERSION_OPTION)) ==
-            0)
+        if (strchr(in->properties[i]->key, '/') != NULL ||
+            strncmp(in->properties[i]->key, EI_CONVERSION_OPTION, strlen(EI_CONVERSION_OPTION)) ==
+                0)
             in->properties[kept++] = in->properties[i];
         else
             protobuf_c_message_free_unpacked(&in->properties[i]->base, NULL);

@@ -38,5 +38,8 @@ int ei_table_at(const struct ei_prepare_input *in, struct ei_table_name name, co
  * NULL. */
 int ei_user_storage(const struct ei_prepare_input *in, const char *path, enum ei_action action,
                     struct ei_storage *out, struct ei_error *e);
+/* Unlike ei_storage_mkdirs, it leaves a marker in S3, so that the directory exists while it is
+ * empty. */
+int ei_make_directory(const struct ei_storage *s, const char *path, struct ei_error *e);
 
 #endif

@@ -175,6 +175,8 @@ static int parse_query(const struct ei_prepare_input *in, struct ei_binder *b, c
     }
     if (rc == 0 && (rc = ei_scans_expand(b, p->tree, &views, e)) == 0 && views)
         rc = print_again(b, p, e);
+    if (rc == 0 && (rc = ei_plain_expand(b, p->text, p->tree, &views, e)) == 0 && views)
+        rc = print_again(b, p, e);
     if (rc == 0 && ei_filename_named(p->text, p->tree))
         ei_binder_want_filename(b);
     if (rc == 0)

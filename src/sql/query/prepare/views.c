@@ -3,7 +3,6 @@
 #include "sql/query/internal.h"
 #include "sql/plan/tree.h"
 #include "foundation/base/mem.h"
-#include "sql/query/catalog/plain/plain.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -53,6 +52,10 @@ static const struct scope *outer_scope(const struct scope *scope, struct scope *
 static int expand_view(struct expander *x, struct json_object *node,
                        const struct ei_table_definition *view, const struct scope *scope,
                        int depth) {
+    if (view->name.catalog != NULL)
+        return ei_fail(x->e, EI_UNSUPPORTED,
+                       "the view %s is written in Spark SQL: read it from a Spark session",
+                       view->key);
     if (depth >= VIEW_DEPTH_MAX)
         return ei_fail(x->e, EI_INVALID,
                        "view %s: views are nested deeper than %d, or form a cycle", view->key,
@@ -93,8 +96,6 @@ static int expand_table(struct expander *x, struct json_object *node, const stru
         with = with->next;
     if (with != NULL && !with->outer && !in_main)
         return 0;
-    if (ei_plain_as_view(ei_binder_input(x->b), &entry, x->e) != 0)
-        return -1;
     if (entry != NULL && entry->kind == EI_DEFINITION_VIEW)
         return expand_view(x, node, entry, scope, depth);
     if (with != NULL)

@@ -103,7 +103,7 @@ int ei_spark_describe_end(struct ei_facts *f, struct ei_spark_call *c, struct ei
         in->traits &= ~(uint32_t)EI_INPUT_TYPED; /* their values are texts */
         in->traits |= EI_INPUT_PLANS_SPLITS;
     }
-    if (c->partitions.child != NULL) {
+    if (c->partitions.child != NULL && ei_facts_option(f, PARTITIONS) == NULL) {
         drop_strays(f->out->whole, c->partitions.child->name);
         for (size_t i = 0; i < f->out->split_count; i++)
             drop_strays(f->out->splits[i], c->partitions.child->name);
@@ -172,7 +172,8 @@ size_t ei_spark_branch_end(const struct ei_duck_table *t, size_t first) {
     for (; ei_input_option(t->in, PLACES) == NULL && end < t->split->n_slices; end++) {
         const char *other = ei_unshelved(slices[end]->path);
         /* NOLINTNEXTLINE(bugprone-not-null-terminated-result): a file name ends with its NUL */
-        if (same > 0 && (strncmp(path, other, same) != 0 || strchr(other + same - 1, '=') != NULL))
+        if (same > 0 && (strncmp(path, other, same) != 0 ||
+                         (path[same - 1] == '/' && strchr(other + same, '/') != NULL)))
             break;
     }
     return end;
@@ -217,9 +218,10 @@ bool ei_spark_put_constant(const struct ei_duck_table *t, const Eider__V1__FileS
     bool of_key = is_key(t->in, column->name);
     bool constant = of_name || of_key || strcmp(column->name, EI_NO_COLUMNS) == 0 ||
                     strncmp(column->name, EI_FOOTER_COLUMN, strlen(EI_FOOTER_COLUMN)) == 0;
-    const char *value = of_name  ? ei_unshelved(slice->path + t->in->path_cut)
-                        : of_key ? ei_layout_value(&arena, slice->path, column->name)
-                                 : NULL;
+    const char *value =
+        of_name  ? ei_unshelved(slice->path + t->in->path_cut)
+        : of_key ? ei_layout_value(&arena, ei_partition_path(t->in, slice->path), column->name)
+                 : NULL;
     if (constant && !put_instant(t, value, column->type, sql)) {
         ei_buf_puts(sql, value != NULL ? "CAST(" : "CAST(NULL");
         if (value != NULL)

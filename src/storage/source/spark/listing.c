@@ -8,6 +8,7 @@
 #include "foundation/os/os.h"
 #include "storage/files/find.h"
 #include "storage/text/sql.h"
+#include "storage/source/path_columns.h"
 
 #include <stdlib.h>
 
@@ -28,7 +29,7 @@ static int take_sql_options(const struct ei_facts *f, struct ei_buf *out, struct
 }
 
 static int take_spark_options(const struct ei_facts *f, struct ei_buf *out, struct ei_error *e) {
-    static const char *const KNOWN[] = {"options", "filename", "places", NULL};
+    static const char *const KNOWN[] = {"options", "filename", "places", "partitions", NULL};
     const char *sql = ei_facts_option(f, "options");
     char *text = sql != NULL && *sql == '\'' ? ei_sql_string(&sql) : NULL;
     ei_buf_puts(out, text != NULL ? text : "format=parquet");
@@ -151,7 +152,10 @@ static int note_partitions(struct listing *l, struct ei_error *e) {
     size_t count = 0;
     for (const struct ei_listed_file *f = l->files; f < l->files + l->count; f++) {
         size_t cut = (size_t)(ei_unshelved(f->path) - f->path);
-        if (f->visible)
+        const char *named = ei_partition_path(l->facts->out->input, f->path);
+        if (f->visible && named != f->path)
+            seen[count++] = (struct ei_listed_file){.path = named};
+        else if (f->visible)
             seen[count++] = (struct ei_listed_file){.path = f->path + cut, .base = f->base - cut};
     }
     if (ei_layout_partitions(&c->options, seen, count, &c->arena, &c->partitions, e) != 0)
@@ -161,15 +165,36 @@ static int note_partitions(struct listing *l, struct ei_error *e) {
     return 0;
 }
 
+/* Of the files from `first` on. Those in subdirectories are not the partition's. */
+static void name_partition(struct listing *l, size_t first, const char *name) {
+    size_t kept = first;
+    for (size_t i = first; i < l->found.count; i++) {
+        const struct ei_found_file file = l->found.items[i];
+        if (strchr(file.path + file.root + 1, '/') != NULL)
+            continue;
+        ei_input_name_partition(l->facts->out->input, file.path, name);
+        l->found.items[kept++] = file;
+    }
+    l->found.count = kept;
+}
+
+/* The argument `partitions` has a line for each path, with the name of the partition that it is. */
 int ei_spark_find_files(struct ei_facts *f, const struct ei_rows *patterns, struct ei_error *e) {
     struct listing l = {.facts = f};
     int rc = ei_spark_call_init(f, &l.call, e);
+    const char *given = ei_facts_option(f, "partitions");
+    char *names = given != NULL ? ei_sql_string(&given) : NULL, *rest = names;
     for (size_t i = 0, missing = 0; rc == 0 && i < patterns->row_count; i++) {
+        const char *partition = strsep(&rest, "\n");
+        size_t next = l.found.count;
         rc = add_pattern(&l, ei_rows_at(patterns, i, 0), patterns->row_count == 1, e);
+        if (partition != NULL)
+            name_partition(&l, next, partition);
         if (rc == 1 && (l.call.options.of_table ||
                         (l.call.options.ignore_missing && ++missing < patterns->row_count)))
             rc = 0;
     }
+    free(names);
     take_found(&l);
     if (rc == 0 && l.call.options.base_path != NULL && !l.call.options.recursive)
         rc = apply_base_path(&l, e);

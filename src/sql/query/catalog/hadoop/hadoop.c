@@ -132,7 +132,7 @@ static int change_database(struct ei_external *x, const struct ei_catalog_change
         return ei_external_unsupported(x, "a namespace with a comment, a location or properties",
                                        e);
     if (d != NULL)
-        return ei_storage_mkdirs(&at.storage, at.path, e);
+        return ei_make_directory(&at.storage, at.path, e);
     int rc = ei_storage_list(&at.storage, at.path, &all, e);
     if (rc == 0 && all.count > 0)
         rc = ei_fail(e, EI_INVALID, "the namespace %s is not empty: it contains %s",

@@ -13,11 +13,18 @@ struct ei_plain_table {
     const struct ei_table_definition *d;
 };
 
+/* ---- read.c ---- */
+
+/* Such tables in the tree of `sql` become subqueries over the partitions that its filters leave. */
+int ei_plain_expand(struct ei_binder *b, const char *sql, struct json_object *tree, bool *changed,
+                    struct ei_error *e);
+
 /* ---- statements.c ---- */
 
-/* Such a table as a view of Eider's SQL; *d stays if it is something else. */
-int ei_plain_as_view(const struct ei_prepare_input *in, const struct ei_table_definition **d,
-                     struct ei_error *e);
+bool ei_table_is_plain(const struct ei_table_definition *d); /* false for NULL */
+/* Checks the privilege and the table's features, and sets t->catalog. */
+int ei_plain_open(struct ei_plain_table *t, enum ei_action action, bool writes, struct ei_error *e);
+int ei_plain_settings(const struct ei_plain_table *t, struct ei_options *out, struct ei_error *e);
 /* INSERT, TRUNCATE and the statements about partitions. 1: it is none of these, or not about such a
  * table. */
 int ei_plain_statement(const struct ei_prepare_input *in, struct ei_binder *b,

@@ -1,4 +1,4 @@
-/* Plans the reads and writes of tables of plain files. */
+/* Plans the statements that create and change tables of plain files. */
 #include "sql/query/catalog/plain/plain.h"
 
 #include "foundation/base/mem.h"
@@ -10,7 +10,7 @@
 
 #include <strings.h>
 
-static bool is_plain(const struct ei_table_definition *d) {
+bool ei_table_is_plain(const struct ei_table_definition *d) {
     return d != NULL && d->name.catalog != NULL && d->kind <= EI_DEFINITION_MANAGED &&
            !ei_definition_has_snapshots(d);
 }
@@ -19,8 +19,8 @@ static bool is_detached(const struct ei_prepare_input *in) {
     return in->submitted && in->holders == NULL;
 }
 
-static int open_table(struct ei_plain_table *t, enum ei_action action, bool writes,
-                      struct ei_error *e) {
+int ei_plain_open(struct ei_plain_table *t, enum ei_action action, bool writes,
+                  struct ei_error *e) {
     const struct ei_table_definition *d = t->d;
     const char *lacking = d->metastore.unreadable != NULL || !writes ? d->metastore.unreadable
                                                                      : d->metastore.unwritable;
@@ -37,8 +37,7 @@ static int open_table(struct ei_plain_table *t, enum ei_action action, bool writ
 }
 
 /* The session's settings that are the defaults of options. */
-static int file_settings(const struct ei_plain_table *t, struct ei_options *out,
-                         struct ei_error *e) {
+int ei_plain_settings(const struct ei_plain_table *t, struct ei_options *out, struct ei_error *e) {
     static const struct ei_option NAMES[] = {
         {"files.ignoreMissingFiles", "ignoreMissingFiles"},
         {"files.ignoreCorruptFiles", "ignoreCorruptFiles"},
@@ -63,28 +62,6 @@ static int file_settings(const struct ei_plain_table *t, struct ei_options *out,
         if (strcasecmp(s->name, "TimeZone") == 0 && s->value != NULL)
             EI_LIST_ADD(a, out, ((struct ei_option){"timeZone", s->value}));
     }
-    return 0;
-}
-
-int ei_plain_as_view(const struct ei_prepare_input *in, const struct ei_table_definition **d,
-                     struct ei_error *e) {
-    struct ei_plain_table t = {in, .d = *d};
-    struct ei_partitions all = {0};
-    struct ei_options settings = {0};
-    if (t.d != NULL && t.d->kind == EI_DEFINITION_VIEW && t.d->name.catalog != NULL)
-        return ei_fail(e, EI_UNSUPPORTED,
-                       "the view %s is written in Spark SQL: read it from a Spark session",
-                       t.d->key);
-    if (!is_plain(t.d))
-        return 0;
-    if (open_table(&t, EI_MAY_SELECT, false, e) != 0 || file_settings(&t, &settings, e) != 0 ||
-        (t.d->metastore.partitions && t.catalog->ops->partitions(t.catalog, t.d, &all, e) != 0))
-        return -1;
-    struct ei_table_definition *view = ei_arena_alloc(in->arena, sizeof *view);
-    *view = (struct ei_table_definition){EI_DEFINITION_VIEW,
-                                         .source = ei_plain_read_sql(in->arena, t.d, all, settings),
-                                         .key = t.d->key};
-    *d = view;
     return 0;
 }
 
@@ -140,9 +117,9 @@ static int plan_copy(const struct ei_plain_table *t, struct ei_binder *b,
     for (size_t i = 0; i < query.count; i++)
         names = ei_arena_printf(a, "%s%sc%zu", names, i > 0 ? ", " : "", i);
     ei_plan_schema_release(&query);
-    if (values == NULL || file_settings(t, &settings, e) != 0 ||
+    if (values == NULL || ei_plain_settings(t, &settings, e) != 0 ||
         ei_user_storage(t->in, t->d->location, EI_MAY_WRITE, &storage, e) != 0 ||
-        (!s->explain && ei_storage_mkdirs(&storage, t->d->location, e) != 0))
+        (!s->explain && ei_make_directory(&storage, t->d->location, e) != 0))
         return -1;
     const struct ei_statement copy = {
         .kind = EI_STATEMENT_COPY,
@@ -168,7 +145,7 @@ static int insert(struct ei_plain_table *t, struct ei_binder *b, const struct ei
         return ei_fail(e, EI_UNSUPPORTED,
                        "single rows of %s cannot be replaced, since it is a table of plain files",
                        t->d->key);
-    if (open_table(t, overwrites ? EI_MAY_CHANGE : EI_MAY_INSERT, true, e) != 0 ||
+    if (ei_plain_open(t, overwrites ? EI_MAY_CHANGE : EI_MAY_INSERT, true, e) != 0 ||
         ei_change_rows(t->in, t->d, out, e) != 0)
         return -1;
     out->change.purge = overwrites;
@@ -192,18 +169,18 @@ int ei_plain_statement(const struct ei_prepare_input *in, struct ei_binder *b,
         return 1;
     if (ei_table_catalog_find(ei_masters_catalog(in), s->name, &t.d, e) != 0)
         return -1;
-    if (of_partitions && (!is_plain(t.d) || t.d->partition_by.count == 0))
+    if (of_partitions && (!ei_table_is_plain(t.d) || t.d->partition_by.count == 0))
         return ei_fail(e, t.d == NULL ? EI_NOT_FOUND : EI_UNSUPPORTED,
                        "%s needs a partitioned table of plain files in a metastore, and %s is none",
                        s->call.procedure, s->name);
-    if (!is_plain(t.d))
+    if (!ei_table_is_plain(t.d))
         return 1;
     if (s->kind == EI_STATEMENT_INSERT)
         return insert(&t, b, s, out, e);
     if (is_detached(in))
         return ei_fail(e, EI_INVALID, "this statement cannot be submitted as a job");
     out->has_rows = true;
-    return open_table(&t, procedure == 0 ? EI_MAY_SELECT : EI_MAY_CHANGE, false, e) == 0
+    return ei_plain_open(&t, procedure == 0 ? EI_MAY_SELECT : EI_MAY_CHANGE, false, e) == 0
                ? ei_plain_change(&t, s, &out->rows, e)
                : -1;
 }
@@ -308,7 +285,7 @@ int ei_plain_create(const struct ei_prepare_input *in, struct ei_binder *b,
     ei_plan_schema_release(&columns);
     if (rc != 0 || arrange_columns(in->arena, d, e) != 0 ||
         ei_change_create(in, s->name, d, there, out, e) == NULL ||
-        open_table(&t, EI_MAY_CHANGE, true, e) != 0 || check_place(&t, s, there, e) != 0)
+        ei_plain_open(&t, EI_MAY_CHANGE, true, e) != 0 || check_place(&t, s, there, e) != 0)
         return -1;
     out->has_rows = s->explain && s->query == NULL;
     out->change.purge = s->or_replace;
