@@ -19,8 +19,9 @@ SEEDS = [int(seed) for seed in os.environ.get("SEEDS", "1 2").split()]
 
 @functools.cache
 def engines():
-    return (history.Session(spark_session.connect(), "Eider"),
-            history.Session(SparkSession.builder.remote(URL).create(), "Spark"), history.DeltaRs())
+    spark = SparkSession.builder.remote(URL).create()
+    spark.conf.set("spark.sql.session.localRelationSizeLimit", 1 << 30)  # client 4.2 cannot parse the default of 4.1
+    return history.Session(spark_session.connect(), "Eider"), history.Session(spark, "Spark"), history.DeltaRs()
 
 
 def test_plain_histories():
