@@ -2,6 +2,7 @@
 #include "storage/table/delta/log.h"
 
 #include "foundation/base/hash.h"
+#include "foundation/base/map.h"
 #include "foundation/base/mem.h"
 #include "storage/table/delta/json.h"
 
@@ -41,11 +42,33 @@ static bool is_in_log(const struct load *l, const struct ei_delta_state *s) {
            checksum_commit(l, f, &crc, &(struct ei_error){0}) == 0 && crc == s->commit.crc;
 }
 
+/* The actions of one log file have no order, so two about the same data file are ambiguous. */
+static bool is_reconciled(const struct load *l, struct ei_delta_actions actions) {
+    struct ei_arena a = {0};
+    struct ei_map seen = {0};
+    size_t files = 0;
+    for (size_t i = 0; i < actions.count; i++) {
+        if (actions.items[i].kind != EI_DELTA_ADD && actions.items[i].kind != EI_DELTA_REMOVE)
+            continue;
+        const char *key = ei_delta_entry_of(&a, l->log.directory, actions.items[i]).key;
+        (void)ei_map_put_u64(&seen, ei_hash_bytes(key, strlen(key)), &actions.items[i]);
+        files++;
+    }
+    bool distinct = seen.count == files;
+    ei_map_release(&seen);
+    ei_arena_release(&a);
+    return distinct;
+}
+
 static int read_step(struct load *l, const struct ei_delta_log_file *f, struct ei_error *e) {
     size_t before = l->actions.count;
     if (ei_delta_read_json(&l->memory, l->log, f->name, &l->actions, &l->last_crc, e) != 0)
         return -1;
     struct ei_delta_actions read = {l->actions.items + before, l->actions.count - before};
+    if (f->kind == EI_LOG_COMPACTED && !is_reconciled(l, read))
+        return ei_fail_as(e, EI_INVALID, EI_CONDITION_FILE_DAMAGED,
+                          "%s/_delta_log/%s is damaged: it has two actions for one data file",
+                          l->log.directory, f->name);
     if (ei_delta_actions_find(read, EI_DELTA_METADATA).values != NULL)
         l->metadata_version = f->last;
     l->last_info = ei_delta_actions_find(read, EI_DELTA_INFO).info;
@@ -57,14 +80,22 @@ static int read_step(struct load *l, const struct ei_delta_log_file *f, struct e
 static int read_commits(struct load *l, int64_t next, struct ei_error *e) {
     const struct ei_delta_log_file *f = l->listing.items, *end = f + l->listing.count;
     while (next <= l->version) {
-        struct ei_delta_log_file step = {EI_LOG_COMMIT, ei_delta_log_name(&l->memory, next, "json"),
-                                         next, next};
+        const struct ei_delta_log_file commit = {
+            EI_LOG_COMMIT, ei_delta_log_name(&l->memory, next, "json"), next, next};
+        const struct ei_delta_log_file *step = &commit;
+        size_t before = l->actions.count;
         for (; f < end && f->version <= next; f++)
             if (f->kind == EI_LOG_COMPACTED && f->version == next && f->last <= l->version)
-                step = *f;
-        if (read_step(l, &step, e) != 0)
+                step = f;
+        int rc = read_step(l, step, e);
+        if (rc != 0 && step != &commit && ei_delta_listed(&l->listing, next) != NULL) {
+            l->actions.count = before;
+            step = &commit;
+            rc = read_step(l, step, e);
+        }
+        if (rc != 0)
             return -1;
-        next = step.last + 1;
+        next = step->last + 1;
     }
     return 0;
 }
