@@ -25,8 +25,10 @@ def engines():
 
 
 def test_plain_histories():
+    # deltalake escapes the other characters when it removes a file of Spark's, and Spark then goes on reading it.
+    ascii_parts = [part and part.replace("é", "e") for part in history.PARTS]
     for seed in SEEDS:
-        history.play(temporary(), seed, history.PLAIN, engines(), engines(), 16)
+        history.play(temporary(), seed, history.PLAIN, engines(), engines(), 16, ascii_parts)
 
 
 def test_histories_with_table_features():

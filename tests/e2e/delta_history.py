@@ -89,8 +89,8 @@ class DeltaRs:
         return [Row(**{**row, "at": row["at"].replace(tzinfo=None)}) for row in rows]
 
 
-def random_row(chance, key):
-    return Row(key, chance.choice(PARTS), chance.choice([None, 1, 2, 3, 4]), chance.choice(TEXTS),
+def random_row(chance, key, parts):
+    return Row(key, chance.choice(parts), chance.choice([None, 1, 2, 3, 4]), chance.choice(TEXTS),
                decimal.Decimal(f"12345678901234567890.000{chance.randrange(10)}"),
                EPOCH + datetime.timedelta(microseconds=chance.randrange(-999, 999)))
 
@@ -114,7 +114,7 @@ def check_changes(engine, path, versions):
         assert rows == collections.Counter(table.values()), f"{engine.name} has wrong changes of version {version}"
 
 
-def play(path, seed, properties, writers, readers, count):
+def play(path, seed, properties, writers, readers, count, parts=PARTS):
     """The first writer is a Session, and creates the table."""
     chance, versions, steps = random.Random(seed), {0: {}}, ["append", "append"]
     writers[0].spark.sql(f"CREATE TABLE delta.`{path}` ({COLUMNS}) USING delta {'PARTITIONED BY (part)' * (seed % 2)} "
@@ -124,7 +124,7 @@ def play(path, seed, properties, writers, readers, count):
     for turn, step in enumerate(steps[:count]):
         writer, table = writers[turn % len(writers)], versions[max(versions)]
         keys = [*range(turn * 12, turn * 12 + 12), *chance.sample(list(table), len(table) // 2 * (step == "merge"))]
-        rows, condition = [random_row(chance, key) for key in keys], chance.choice(writer.conditions)
+        rows, condition = [random_row(chance, key, parts) for key in keys], chance.choice(writer.conditions)
         earlier = chance.choice(list(versions)[1:-1] or [0])
         writer.write(path, step, rows, condition, earlier)
         table = versions[earlier] if step == "restore" else after(table, step, rows, CONDITIONS[condition])

@@ -71,6 +71,10 @@ def test_every_way_to_a_version():
     assert table.copy().put(4, "torn", ending="checkpoint.parquet").without("[01].json").ids() == everything
     compacted = table.copy().without("checkpoint*", "[23].json")
     assert compacted.put(2, *table.actions(2), *table.actions(3), ending=f"{3:020}.compacted.json").ids() == everything
+    ambiguous = [{"remove": action["add"]} for action in table.actions(2) if "add" in action]
+    for useless in (["torn"], table.actions(2) + ambiguous):
+        whole = table.copy().without("checkpoint*")
+        assert whole.put(2, *useless, ending=f"{3:020}.compacted.json").ids() == everything
     parts, rows = table.copy().without("parquet", "[0-3].json"), pyarrow.parquet.read_table(
         table.file(4, "checkpoint.parquet"))
     for version, part, piece in ((4, 1, rows[:3]), (4, 2, rows[3:]), (5, 1, rows[:3])):  # the last lacks a part
@@ -85,6 +89,8 @@ def test_every_way_to_a_version():
     sql(f"INSERT INTO {table} VALUES (6)")  # its checkpoint lets the commits before checkpoint 4 expire
     assert [row[0] for row in sql(f"DESCRIBE HISTORY {table}")] == [6, 5, 4]
     assert deltalake.DeltaTable(table.path, 4).count() == 4
+    table.put(4, "not read")
+    assert [row[0] for row in sql(f"DESCRIBE HISTORY {table} LIMIT 2")] == [6, 5]
 
 
 def test_damage_and_missing_features_are_named():
@@ -161,7 +167,7 @@ def test_maintenance_on_every_file_system():
         assert clone.ids("WHERE p = 0") == [0, 4, 6]
         sql(f"RESTORE {table} TO VERSION AS OF 2")
         assert "with constants" in refusal(f"OPTIMIZE {table} WHERE hash(p) = 0")
-        sql(f"OPTIMIZE {table} WHERE p = 0 ZORDER BY (id)")
+        sql(f"OPTIMIZE {table} WHERE p = 0 AND p < year(current_date) ZORDER BY (id)")
         assert sql(f"VACUUM {table} DRY RUN") == [] and "168 hours" in refusal(f"VACUUM {table} RETAIN 1 HOURS")
         assert len(sql(f"CALL system.vacuum('{table}', 0, dry_run => true, force => true)")) == 3  # two are vectors
         sql(f"CALL system.vacuum('{table}', 0, force => true)")

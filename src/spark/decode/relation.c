@@ -272,7 +272,10 @@ static int sort(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel) {
 }
 
 static int limit(struct ei_compiler *c, struct ei_pb m, struct ei_rel *rel) {
-    rel->limit.count = ei_literal_int(c, int32_of(m, PB_LIMIT_LIMIT, 0));
+    int32_t rows = int32_of(m, PB_LIMIT_LIMIT, 0);
+    rel->limit.count = ei_literal_int(c, rows);
+    if (rel->kind == EI_REL_LIMIT)
+        rel->input = ei_delta_below_limit(c, rel->input, rows);
     return 0;
 }
 

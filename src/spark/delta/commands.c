@@ -36,11 +36,25 @@ static struct ei_object *need_delta(struct ei_compiler *c, struct ei_strings nam
 const struct ei_rel *ei_delta_describe(struct ei_compiler *c,
                                        const struct ei_spark_command *command) {
     struct ei_object *o = need_delta(c, command->name);
-    const struct ei_rel *rows = o != NULL ? ei_read_metadata_table(c, o, command->key) : NULL;
-    if (rows == NULL || command->value == NULL)
-        return rows;
-    struct ei_rel *limited = ei_rel_new(c, EI_REL_LIMIT, rows);
-    limited->limit.count = command->value;
+    return o != NULL ? ei_read_snapshot(c, o, command->key, command->properties, false) : NULL;
+}
+
+void ei_delta_limit(struct ei_compiler *c, struct ei_spark_command *describe, int64_t rows) {
+    EI_APPEND(c, &describe->properties,
+              ((struct ei_option){"metadataRows", ei_format(c, "%lld", (long long)rows)}));
+}
+
+const struct ei_rel *ei_delta_below_limit(struct ei_compiler *c, const struct ei_rel *rel,
+                                          int64_t rows) {
+    if (rel->kind != EI_REL_COMMAND || rel->command->kind != EI_COMMAND_DESCRIBE_DELTA ||
+        rel->command->properties.count > 0 || rows < 0)
+        return rel;
+    struct ei_spark_command *command = ei_arena_alloc(c->arena, sizeof *command);
+    struct ei_rel *limited = ei_arena_alloc(c->arena, sizeof *limited);
+    *command = *rel->command;
+    *limited = *rel;
+    ei_delta_limit(c, command, rows);
+    limited->command = command;
     return limited;
 }
 
@@ -71,7 +85,7 @@ int ei_delta_clone_table(struct ei_compiler *c, const struct ei_spark_command *c
     struct ei_statement *s = add_import(c, o, "clone", command->assignments, deed);
     if (s == NULL)
         return -1;
-    s->alter.to.name = source->key;
+    s->call.source.name = source->key;
     s->or_replace = command->replace;
     s->definition.properties = command->properties;
     if (command->location != NULL)

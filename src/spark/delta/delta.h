@@ -19,6 +19,10 @@ const struct ei_rel *ei_decode_delta(struct ei_compiler *c, struct ei_pb any);
 
 /* ---- commands.c ---- */
 
+void ei_delta_limit(struct ei_compiler *c, struct ei_spark_command *describe, int64_t rows);
+/* The input of a LIMIT. history(n) arrives as one, and must not read every commit. */
+const struct ei_rel *ei_delta_below_limit(struct ei_compiler *c, const struct ei_rel *rel,
+                                          int64_t rows);
 struct ei_strings ei_delta_path_name(struct ei_compiler *c, const char *path); /* delta.`path` */
 void ei_delta_call(struct ei_spark_command *out, const char *procedure);
 void ei_delta_pass(struct ei_compiler *c, struct ei_spark_command *out, const char *parameter,

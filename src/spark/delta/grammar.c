@@ -114,7 +114,7 @@ static void parse_describe(struct ei_parser *p, struct ei_spark_command *out) {
     out->key = ei_lower(p->c, ei_advance(p)->key);
     out->name = parse_target(p);
     if (ei_accept(p, "LIMIT"))
-        out->value = ei_parse_value(p);
+        ei_delta_limit(p->c, out, ei_parse_integer(p));
 }
 
 static void parse_clone(struct ei_parser *p, struct ei_spark_command *out) {

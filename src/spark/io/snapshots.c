@@ -26,6 +26,7 @@ struct rule {
 static const struct rule DELTA[] = {
     {"versionAsOf", "version", ANY},
     {"timestampAsOf", "timestamp", ANY},
+    {"metadataRows", "metadata_rows", BATCH}, /* the LIMIT of DESCRIBE HISTORY */
     {"readChangeFeed", "changes", ANY, IF_TRUE},
     {"readChangeData", "changes", ANY, IF_TRUE},
     {"startingVersion", "starting_version", FEED | STREAM},
@@ -154,11 +155,6 @@ static int delta_arguments(struct ei_compiler *c, const struct ei_object *o,
         !streaming && (is_true(given, "readChangeFeed") || is_true(given, "readChangeData"));
     if (translate(c, DELTA, streaming ? STREAM : feed ? FEED : BATCH, given, out) != 0)
         return -1;
-    if (!ei_compiler_flag(c, "spark.databricks.delta.stats.skipping"))
-        add(c, out, "skip_files", "false");
-    if (feed &&
-        ei_compiler_flag(c, "spark.databricks.delta.changeDataFeed.timestampOutOfRange.enabled"))
-        add(c, out, "future_timestamps", "true");
     if (feed && !has_start(*out))
         return EI_REJECT(c, "DELTA_NO_START_FOR_CDC_READ",
                          "No startingVersion or startingTimestamp provided for CDC read.");

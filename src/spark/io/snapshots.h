@@ -33,10 +33,6 @@ int ei_read_table_changes(struct ei_compiler *c, const struct ei_expr *call,
 const struct ei_rel *ei_read_snapshot(struct ei_compiler *c, const struct ei_object *o,
                                       const char *metadata, struct ei_options options,
                                       bool streaming);
-static inline const struct ei_rel *
-ei_read_metadata_table(struct ei_compiler *c, const struct ei_object *o, const char *name) {
-    return ei_read_snapshot(c, o, name, (struct ei_options){0}, false);
-}
 const char *ei_io_time_text(struct ei_compiler *c, int64_t ms); /* with its offset */
 
 #endif

@@ -44,7 +44,7 @@ enum ei_command_kind {
     EI_COMMAND_ANALYZE,
     EI_COMMAND_EXPLAIN,
     EI_COMMAND_DESCRIBE_TABLE, /* `other` is a column */
-    EI_COMMAND_DESCRIBE_DELTA, /* `key` is history or detail, and `value` the LIMIT */
+    EI_COMMAND_DESCRIBE_DELTA, /* `key` is history or detail; `properties` limit it */
     EI_COMMAND_DESCRIBE_QUERY,
     EI_COMMAND_DESCRIBE_DATABASE,
     EI_COMMAND_DESCRIBE_FUNCTION,

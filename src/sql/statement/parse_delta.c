@@ -122,7 +122,7 @@ void ei_rule_clone(struct ei_sql_parser *p, struct ei_statement *s) {
     if (!ei_lex_takes(p, "SHALLOW CLONE") && !flag(p, s, "DEEP CLONE", "deep"))
         return;
     s->call.procedure = "clone";
-    s->alter.to = target(p);
+    s->call.source = target(p);
     s->definition.format = "delta";
     as_of(p, s);
 }
@@ -138,5 +138,8 @@ void ei_rule_describe_delta(struct ei_sql_parser *p, struct ei_statement *s) {
     if (ahead.failed || (*ahead.at != '\0' && !ei_lex_sees(&ahead, "LIMIT")))
         return;
     s->kind = EI_STATEMENT_SELECT;
-    s->text = ei_arena_printf(a, "FROM read_table(%s, metadata := '%s') %s", name, what, ahead.at);
+    const char *limit = ei_lex_takes(&ahead, "LIMIT")
+                            ? ei_arena_printf(a, ", metadata_rows := %s\n", ahead.at)
+                            : "";
+    s->text = ei_arena_printf(a, "FROM read_table(%s, metadata := '%s'%s)", name, what, limit);
 }

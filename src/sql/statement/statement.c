@@ -87,6 +87,7 @@ struct ei_statement *ei_statement_clone(struct ei_arena *a, const struct ei_stat
     s->commit.changes = ei_metadata_changes_copy(a, from->commit.changes);
     s->commit.options = ei_options_copy(a, from->commit.options);
     s->commit.settings = ei_options_copy(a, from->commit.settings);
+    s->call.source = ei_table_name_copy(a, from->call.source);
     s->call.arguments = ei_arguments_copy(a, from->call.arguments);
     s->stream.options = ei_options_copy(a, from->stream.options);
     if (from->stream.write != NULL)

@@ -169,6 +169,7 @@ struct ei_statement {
     struct {
         const char *procedure;
         struct ei_arguments arguments;
+        struct ei_table_name source; /* of a CLONE */
     } call;
     struct {
         const char *url, *password;

@@ -91,14 +91,16 @@ const char *ei_table_metadata_name(const struct ei_table_format *format, const c
     return NULL;
 }
 
-int ei_table_metadata(const struct ei_table_snapshot *s, const char *name,
+int ei_table_metadata(const struct ei_table_snapshot *s, const char *name, size_t limit,
                       struct ei_table_rows *out, struct ei_error *e) {
     const char *known = ei_table_metadata_name(s->table.format, name);
     *out = (struct ei_table_rows){0};
     if (known == NULL)
         return ei_fail(e, EI_UNSUPPORTED, "%s has the format %s, which has no metadata table %s",
                        s->table.name, s->table.format->name, name);
-    return s->table.format->metadata_table(s, known, out, e);
+    int rc = s->table.format->metadata_table(s, known, limit, out, e);
+    out->count = EI_MIN(out->count, limit);
+    return rc;
 }
 
 struct ei_table_span ei_table_compact(const struct ei_table_snapshot *s) {

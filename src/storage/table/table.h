@@ -138,7 +138,7 @@ struct ei_table_format {
     int (*diff)(const struct ei_table_snapshot *s, int64_t version, enum ei_diff_kind kind,
                 struct ei_table_diff *out, struct ei_error *e);
     const char *const *metadata_tables; /* "history", "detail", "files", ...; ends with NULL */
-    int (*metadata_table)(const struct ei_table_snapshot *s, const char *name,
+    int (*metadata_table)(const struct ei_table_snapshot *s, const char *name, size_t limit,
                           struct ei_table_rows *out, struct ei_error *e);
 
     /* Writing: see write.h. */
@@ -183,8 +183,8 @@ int ei_table_changes(const struct ei_table_snapshot *s, const struct ei_table_ra
 
 /* The format's own spelling of the name of a metadata table, or NULL if it has none such. */
 const char *ei_table_metadata_name(const struct ei_table_format *format, const char *name);
-/* Release *out in any case. */
-int ei_table_metadata(const struct ei_table_snapshot *s, const char *name,
+/* The first `limit` rows. Release *out in any case. */
+int ei_table_metadata(const struct ei_table_snapshot *s, const char *name, size_t limit,
                       struct ei_table_rows *out, struct ei_error *e);
 
 /* The small files that are worth merging now, by a write that `compacts`; often none. */

@@ -31,7 +31,7 @@ static int copy_rows(struct ei_table_write *x, const struct ei_table_definition 
 }
 
 static int clone_table(struct ei_table_write *x, const struct ei_table_definition *there) {
-    const char *key = ei_table_resolve(x->in, x->s->alter.to, false, x->e);
+    const char *key = ei_table_resolve(x->in, x->s->call.source, false, x->e);
     const struct ei_table_definition *source =
         key != NULL ? ei_table_to_change(x->in, key, "CLONE", false, x->e) : NULL;
     if (source == NULL || ei_may_use(x->in, source, EI_MAY_SELECT, x->e) != 0)
@@ -85,7 +85,7 @@ static int infer_columns(struct ei_table_write *x) {
 int ei_table_write_import(struct ei_table_write *x, const struct ei_table_definition *there) {
     if (x->s->explain)
         return ei_fail(x->e, EI_UNSUPPORTED, "EXPLAIN does not work on CLONE and CONVERT");
-    if (x->s->alter.to.name != NULL)
+    if (x->s->call.source.name != NULL)
         return clone_table(x, there);
     if ((x->table->columns.count == x->table->partition_by.count && infer_columns(x) != 0) ||
         open_table(x, there) != 0 || ei_table_write_begin(x) != 0)

@@ -24,6 +24,7 @@ static const struct {
     {"snapshot_from_id", TEXT, AT(version)},
     {"snapshot_from_timestamp", TIME, AT(time_ms)},
     {"metadata", TEXT, AT(metadata)},
+    {"metadata_rows", NUMBER, AT(metadata_rows)},
     {"skip_files", NOT_FLAG, AT(all_files)},
     {"changes", FLAG, AT(changes.feed)},
     {"starting_version", NUMBER, AT(changes.first_version)},

@@ -170,7 +170,9 @@ static struct ei_table_facts *load_metadata(struct ei_arena *a, const struct ei_
                                             struct ei_error *e) {
     struct ei_table_facts *facts = NULL;
     struct ei_table_rows rows;
-    if (ei_table_metadata(t->snapshot, t->options.metadata, &rows, e) == 0)
+    struct ei_optional most = t->options.metadata_rows;
+    size_t limit = t->options.spark_schema ? 0 : most.given ? (size_t)most.value : SIZE_MAX;
+    if (ei_table_metadata(t->snapshot, t->options.metadata, limit, &rows, e) == 0)
         facts = t->options.spark_schema ? spark_schema(a, &rows.schema) : ei_rows_facts(&rows);
     ei_table_rows_release(&rows);
     return facts;
@@ -241,7 +243,7 @@ static bool find_predicate(struct ei_binder *b, struct json_object *tree, const 
     return uses > 0;
 }
 
-int ei_scan_predicate(struct ei_binder *b, const char *query, const char *name,
+int ei_scan_predicate(struct ei_binder *b, const char *query, bool of_now, const char *name,
                       const struct ei_field *schema, const struct ei_predicate **out, bool *exact,
                       struct ei_error *e) {
     struct filterable table = {0};
@@ -249,9 +251,11 @@ int ei_scan_predicate(struct ei_binder *b, const char *query, const char *name,
     if (ei_binder_parse(b, query, &tree, e) != 0)
         return -1;
     list_fields(ei_binder_input(b)->arena, schema, "", &table);
-    (void)find_predicate(b, tree, name, &table, out, exact != NULL ? exact : &(bool){false});
+    int rc = of_now ? ei_literals_fix(b, tree, e) : 0;
+    if (rc == 0)
+        (void)find_predicate(b, tree, name, &table, out, exact != NULL ? exact : &(bool){false});
     json_object_put(tree);
-    return 0;
+    return rc;
 }
 
 /* ---- files ---- */

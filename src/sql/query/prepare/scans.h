@@ -11,7 +11,7 @@
 /* The arguments of read_table(). Zeroed: the rows of the current version. */
 struct ei_scan_options {
     const char *version, *metadata;
-    struct ei_optional time_ms;
+    struct ei_optional time_ms, metadata_rows;
     struct ei_change_options changes;
     const char *from, *to;   /* positions, of a stream's batch */
     bool ignore_new_columns; /* a stream goes on when the table gets more */
@@ -108,8 +108,9 @@ void ei_scan_bind(struct ei_binder *b, const char *name, const struct ei_table_d
                   unsigned hidden);
 
 /* What holds for each row that the query uses of the table `name`, which has this schema. It lives
- * in the statement's arena. *exact, if not NULL: no part of a WHERE or ON was left out. */
-int ei_scan_predicate(struct ei_binder *b, const char *query, const char *name,
+ * in the statement's arena. *exact, if not NULL: no part of a WHERE or ON was left out.
+ * `of_now`: the query will not run, so current_date and the like may be evaluated here. */
+int ei_scan_predicate(struct ei_binder *b, const char *query, bool of_now, const char *name,
                       const struct ei_field *schema, const struct ei_predicate **out, bool *exact,
                       struct ei_error *e);
 

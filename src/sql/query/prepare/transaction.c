@@ -257,8 +257,9 @@ int ei_table_write_filter(struct ei_table_write *x, const char *query) {
                                 x->s->commit.where);
     if (!r->found) {
         r->exact = true;
-        if (query != NULL && ei_scan_predicate(x->b, query, EI_REWRITE_TABLE, &r->base->schema, &p,
-                                               &r->exact, x->e) != 0)
+        if (query != NULL &&
+            ei_scan_predicate(x->b, query, x->s->call.procedure != NULL, EI_REWRITE_TABLE,
+                              &r->base->schema, &p, &r->exact, x->e) != 0)
             return -1;
         r->filter = p != NULL ? ei_predicate_copy(&r->base->memory, p) : NULL;
     }

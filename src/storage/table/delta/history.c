@@ -106,7 +106,7 @@ int ei_delta_version_at(const struct ei_table_snapshot *s, int64_t time_ms, int6
 
 #define PLACE(member) (offsetof(struct ei_delta_info, member) / sizeof(struct ei_value))
 
-static int history(const struct ei_table_snapshot *s, struct ei_table_rows *out,
+static int history(const struct ei_table_snapshot *s, size_t limit, struct ei_table_rows *out,
                    struct ei_error *e) {
     struct ei_table_log l = {0};
     struct ei_field *columns =
@@ -115,8 +115,8 @@ static int history(const struct ei_table_snapshot *s, struct ei_table_rows *out,
     columns[PLACE(time_ms)].type = EI_FIELD_TIMESTAMPTZ;
     out->schema = (struct ei_field){
         "", EI_FIELD_STRUCT, .children = {columns + PLACE(version), PLACE(tags) - PLACE(version)}};
-    int rc = list_commits(s, 0, &l, e);
-    for (size_t i = l.count; rc == 0 && i-- > 0;) {
+    int rc = limit > 0 ? list_commits(s, 0, &l, e) : 0;
+    for (size_t i = l.count; rc == 0 && out->count < limit && i-- > 0;) {
         struct ei_table_log_entry commit = l.items[i];
         struct ei_delta_info info;
         rc = ei_delta_read_info(&l.memory, ei_delta_log_of(s), commit.version, &info, e);
@@ -160,10 +160,10 @@ static void detail(const struct ei_table_snapshot *s, struct ei_table_rows *out)
                            });
 }
 
-int ei_delta_metadata_table(const struct ei_table_snapshot *s, const char *name,
+int ei_delta_metadata_table(const struct ei_table_snapshot *s, const char *name, size_t limit,
                             struct ei_table_rows *out, struct ei_error *e) {
     if (strcmp(name, "history") == 0)
-        return history(s, out, e);
+        return history(s, limit, out, e);
     detail(s, out);
     return 0;
 }

@@ -101,7 +101,7 @@ int ei_delta_commits(const struct ei_table_snapshot *s, int64_t after, struct ei
  * were committed before. */
 int ei_delta_version_at(const struct ei_table_snapshot *s, int64_t time_ms, int64_t *out,
                         struct ei_error *e);
-int ei_delta_metadata_table(const struct ei_table_snapshot *s, const char *name,
+int ei_delta_metadata_table(const struct ei_table_snapshot *s, const char *name, size_t limit,
                             struct ei_table_rows *out, struct ei_error *e);
 
 /* ---- diff.c ---- */

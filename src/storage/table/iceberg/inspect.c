@@ -549,7 +549,7 @@ static int position_deletes(struct inspector *x, struct ei_error *e) {
 const char *const EI_ICEBERG_METADATA_TABLES[] = {TABLES(X) NULL};
 #undef X
 
-int ei_iceberg_inspect(const struct ei_table_snapshot *s, const char *name,
+int ei_iceberg_inspect(const struct ei_table_snapshot *s, const char *name, size_t limit,
                        struct ei_table_rows *out, struct ei_error *e) {
 #define X(name, function, scope) {function, scope},
     static const struct {
@@ -557,6 +557,7 @@ int ei_iceberg_inspect(const struct ei_table_snapshot *s, const char *name,
         unsigned scope;
     } KINDS[] = {TABLES(X)};
 #undef X
+    (void)limit;
     const struct ei_iceberg_table *t = s->state;
     size_t i = 0;
     while (i + 1 < EI_ARRAY_LEN(KINDS) && strcmp(EI_ICEBERG_METADATA_TABLES[i], name) != 0)

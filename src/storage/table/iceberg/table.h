@@ -109,7 +109,7 @@ void ei_iceberg_puffin_finish(struct ei_iceberg_puffin *p); /* only `file` is le
 /* ---- inspect.c ---- */
 
 extern const char *const EI_ICEBERG_METADATA_TABLES[];
-int ei_iceberg_inspect(const struct ei_table_snapshot *s, const char *name,
+int ei_iceberg_inspect(const struct ei_table_snapshot *s, const char *name, size_t limit,
                        struct ei_table_rows *out, struct ei_error *e);
 
 #endif
