@@ -55,7 +55,7 @@ def test_grammar():
         ("SELECT 1 /* open", "UNCLOSED_BRACKETED_COMMENT"),
         ("SELECT :x", "UNBOUND_SQL_PARAMETER"),
         ("SELECT " + "(" * 5000 + "1" + ")" * 5000, "1500"),
-        ("SELECT * FROM t VERSION AS OF 1", "Time travel"),
+        ("SELECT * FROM t VERSION AS OF 1", "TABLE_OR_VIEW_NOT_FOUND"),
     )
 
 

@@ -201,6 +201,14 @@ def test_merges_against_duckdb():
         CLUSTER.check_against_oracle(f"FROM {table}", oracle_query=f"FROM '{path}'")
 
 
+def test_merge_of_a_random_source():
+    t = Table("delta")
+    t.save("SELECT id, 0 n FROM range(30)", "error", maxRecordsPerFile=1)
+    (_, updated, _, inserted), = rows(f"MERGE INTO {t} t USING (SELECT id, 1 n FROM range(30) WHERE uuid() < '8') s ON "
+                                      "t.id = s.id WHEN MATCHED THEN UPDATE SET * WHEN NOT MATCHED THEN INSERT *")
+    same((inserted, rows(f"SELECT count(*), sum(n) FROM {t}")), (0, [(30, updated)]))
+
+
 def test_files_that_need_no_reading():
     for kind in FORMATS:
         t = Table(kind, "id INT, k INT", "PARTITIONED BY (k)")

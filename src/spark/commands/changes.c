@@ -4,8 +4,12 @@
 
 #include "foundation/base/mem.h"
 #include "spark/emit/emit.h"
+#include "spark/stored.h"
 
 #include <string.h>
+#include <strings.h>
+
+#define SOURCE_NODES_MAX 1000 /* that are looked at; a larger source is materialized */
 
 struct change {
     struct ei_compiler *c;
@@ -340,18 +344,57 @@ static int evolve(struct change *x, const struct ei_spark_command *command) {
     return 0;
 }
 
+/* Could two jobs get different rows? Tables with snapshots stay as they are for a statement. */
+static bool may_vary(const struct ei_rel *rel, size_t *budget) {
+    const unsigned varying =
+        EI_HAS_VOLATILE | EI_HAS_PYTHON | EI_HAS_ROW_POSITION | EI_HAS_SUBQUERY;
+    for (; rel != NULL; rel = rel->input) {
+        bool varies = (*budget)-- == 0 || rel->kind == EI_REL_LIMIT || rel->kind == EI_REL_TAIL ||
+                      rel->kind == EI_REL_CHANCE || rel->kind == EI_REL_PYTHON ||
+                      (rel->kind == EI_REL_FILTER && (rel->condition->has & varying) != 0);
+        if (rel->kind == EI_REL_SCAN &&
+            strncmp(rel->scan.from, "read_table(", strlen("read_table(")) != 0)
+            varies |= rel->scan.of_files || strncmp(rel->scan.from, "read_", strlen("read_")) == 0;
+        for (size_t i = 0; rel->kind == EI_REL_PROJECT && i < rel->exprs.count; i++)
+            varies |= rel->exprs.items[i] != NULL && (rel->exprs.items[i]->has & varying) != 0;
+        if (varies || may_vary(rel->right, budget))
+            return true;
+    }
+    return false;
+}
+
+/* A source that reads the target is left alone: after a conflict it must be computed again. */
+static void choose_materialization(struct change *x, size_t first_source) {
+    const struct ei_object *o = x->table;
+    const struct ei_spark_sources all = x->c->sources;
+    const char *marks = ei_property(o->properties, ei_is_delta(o) ? "delta.enableDeletionVectors"
+                                                                  : "write.merge.mode");
+    bool once = marks != NULL && strcasecmp(marks, ei_is_delta(o) ? "true" : "merge-on-read") == 0;
+    for (size_t i = 0; i < x->merge->clauses.count; i++)
+        once &= x->merge->clauses.items[i].side != EI_DML_ONLY_TARGET;
+    for (size_t i = first_source; i < all.count; i++)
+        once |= strcmp(all.items[i].name, o->key) == 0 ||
+                (o->location != NULL && strcmp(all.items[i].name, o->location) == 0);
+    if (ei_is_open(o) && !once && may_vary(x->source, &(size_t){SOURCE_NODES_MAX}))
+        ei_property_set(x->c->arena, &x->statement->commit.options, EI_MATERIALIZE_SOURCE, "true");
+}
+
 int ei_merge_into(struct ei_compiler *c, const struct ei_spark_command *command,
                   struct ei_spark_deed *deed) {
     struct change x = {c, ei_need_written_table(c, command->name, "MERGE"), command->target};
     if (x.table != NULL && (command->value == NULL || command->clauses.count == 0))
         return EI_REJECT(c, "NO_MERGE_ACTION_SPECIFIED",
                          "MERGE needs a condition and a WHEN clause.");
-    bool failed = begin(&x, EI_STATEMENT_MERGE, command->alias, deed) != 0 ||
-                  put_source(&x, ei_analyze(c, command->query)) != 0 ||
+    if (begin(&x, EI_STATEMENT_MERGE, command->alias, deed) != 0)
+        return -1;
+    size_t first_source = c->sources.count;
+    bool failed = put_source(&x, ei_analyze(c, command->query)) != 0 ||
                   put_condition(&x, x.both, command->value, &x.merge->on) != 0 ||
                   evolve(&x, command) != 0;
     for (size_t i = 0; !failed && i < command->clauses.count; i++)
         failed = put_clause(&x, &command->clauses.items[i]) != 0;
+    if (!failed)
+        choose_materialization(&x, first_source);
     return failed ? -1 : 0;
 }
 

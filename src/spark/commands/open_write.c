@@ -359,7 +359,9 @@ static int save_into(struct ei_compiler *c, struct ei_object *o, struct ei_save 
     if (save.by_name && !is_word(ei_new_format(c, o, save.format), o->format))
         return EI_REFUSE(c, "The format \"%s\" is not that of the table %s, which is \"%s\"",
                          save.format, ei_object_title(c, o), o->format);
-    if (save.path != NULL && (o->location == NULL || strcmp(o->location, save.path) != 0))
+    if (save.path != NULL &&
+        (o->location == NULL || strcmp(ei_path_table_key(c->arena, o->format, o->location),
+                                       ei_path_table_key(c->arena, o->format, save.path)) != 0))
         return EI_REFUSE(c, "The option path=%s is not the location of the table %s", save.path,
                          ei_object_title(c, o));
     save.mode = save.mode == EI_SAVE_ADD ? EI_SAVE_ADD : EI_SAVE_OVERWRITE;

@@ -93,6 +93,32 @@ static void keep_result(void *data, const struct ei_answer *a) {
     op->result_sql = a->result != NULL ? ei_spark_rows_sql(&op->arena, a->result) : NULL;
 }
 
+struct source_table {
+    struct ei_spark_operation *op;
+    const char *name;
+};
+
+static void drop_source(void *data) {
+    const struct source_table *table = data;
+    ei_spark_drop_table(table->op->session->service, table->name);
+}
+
+/* `s` asks for `merge`. */
+static int run_materialized(struct ei_spark_operation *op, struct ei_statement_merge *merge,
+                            const struct ei_spark_statement *s, struct ei_error *e) {
+    struct source_table table = {op, ei_spark_new_table(op)};
+    const struct ei_statement create = {
+        .kind = EI_STATEMENT_CREATE_TABLE,
+        .table = ei_spark_table_name(&op->arena, table.name),
+        .query = ei_arena_printf(&op->arena, "SELECT * FROM %s", merge->source)};
+    int rc = ei_spark_statement_run(op, &(struct ei_spark_statement){.ask.statement = &create}, e);
+    merge->source = table.name;
+    if (rc == 0)
+        rc = ei_spark_statement_run(op, s, e);
+    ei_spark_thread_call(op->thread, drop_source, &table);
+    return rc;
+}
+
 /* Two appends have both found no table, and the other one has created it. */
 static bool lost_creation(const struct ei_statement *s, const struct ei_error *e) {
     return s->commit.save_mode != NULL && strcmp(s->commit.save_mode, "Append") == 0 &&
@@ -108,7 +134,10 @@ int ei_spark_statements_run(struct ei_spark_operation *op, const struct ei_spark
             .ask = {.statement = &statement, .writer.empty_streams = op->request.empty_streams},
             .succeeded = deed->returns_result ? keep_result : NULL,
             .data = op};
-        if (ei_spark_statement_run(op, &s, e) != 0) {
+        bool materializes = statement.kind == EI_STATEMENT_MERGE &&
+                            ei_property(statement.commit.options, EI_MATERIALIZE_SOURCE) != NULL;
+        if ((materializes ? run_materialized(op, &statement.merge, &s, e)
+                          : ei_spark_statement_run(op, &s, e)) != 0) {
             if (e->condition == EI_CONDITION_BATCH_REPEATED) {
                 *e = (struct ei_error){0};
                 continue;
