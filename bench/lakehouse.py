@@ -9,7 +9,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 from unittest import mock
 
 from harness import ROOT, Cluster, client_python
@@ -121,7 +121,8 @@ def systems(peers: list[str]) -> Iterator[tuple[str, Ask]]:
 
 
 def measure(system: System, kind: str, rows: int, runs: int) -> Figures:
-    for part in (append, plan, scan, merge_with_vectors, merge):
+    parts: list[Callable[[System, str, int, int], Figures]] = [append, plan, scan, merge_with_vectors, merge]
+    for part in parts:
         with contextlib.nullcontext() if system.name == "Eider" else contextlib.suppress(Unsupported):
             yield from part(system, kind, rows, runs)
         for name in set(os.listdir(f"{system.home}/{kind}")) - {"many"}:

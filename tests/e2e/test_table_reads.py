@@ -354,6 +354,25 @@ def test_a_stream_takes_each_row_once():
     assert "new checkpoint" in error_of(run)
 
 
+def test_a_stream_of_iceberg_goes_on_inside_a_commit():
+    table, spark = create_table(f"{HOME}/iceberg-stream", values(0, 2).schema), connect()
+    table.update_spec().add_identity("p").commit()
+
+    def run():
+        reader = spark.readStream.format("iceberg").option("streaming-max-files-per-micro-batch", 2)
+        writer = reader.load(table.location()).select("id").writeStream.format("delta").trigger(availableNow=True)
+        writer.start(f"{HOME}/iceberg-out", checkpointLocation=f"{HOME}/iceberg-state").awaitTermination()
+        return [row[0] for row in rows(f"SELECT id FROM delta_scan('{HOME}/iceberg-out') ORDER BY id")]
+
+    table.append(values(0, 45))
+    assert run() == list(range(45))
+    os.remove(f"{HOME}/iceberg-state/commits/1")
+    table.append(values(45, 48))
+    table.delete("id = 46")
+    assert "streaming-skip-overwrite-snapshots" in error_of(run)
+    assert rows(f"SELECT count(*), count(DISTINCT id) FROM delta_scan('{HOME}/iceberg-out')") == [(48, 48)]
+
+
 def test_privileges():
     path, (anna, _) = delta("closed/t", values(0, 3)), CLUSTER.person("anna")
     (file,) = glob.glob(f"{path}/*.parquet")
@@ -371,6 +390,15 @@ def test_privileges():
     by_name, of_clone = ["shared", "shared AT (VERSION => 0)"], f"iceberg_scan('{clone.metadata_location}')"
     assert rows(f"SELECT max(id), max(n.a) FROM {of_clone}") == [(2, 2)]  # by its name mapping
     assert [code(source) for source in (*by_name, f"delta_scan('{path}')", of_clone)] == [0, 0, 5, 5]
+    ok(CLUSTER, "sql", f"CREATE TABLE moved USING iceberg LOCATION '{clone.location()}'")
+    with open(clone.metadata_location, "w", encoding="utf-8") as metadata:
+        metadata.write(clone.metadata.model_copy(update={"location": HOME}).model_dump_json())
+    assert code("moved") == 5
+    (link,) = glob.glob(delta("linked", values(0, 3)) + "/*.parquet")
+    ok(CLUSTER, "sql", f"CREATE TABLE linked USING delta LOCATION '{HOME}/linked'")
+    os.remove(link)
+    os.symlink(file, link)
+    assert code("linked") == 5
     ok(CLUSTER, "sql", "REVOKE SELECT ON shared FROM PUBLIC")
     assert [code(source) for source in (*by_name, "read_table(shared, metadata := 'history')")] == [5, 5, 5]
 

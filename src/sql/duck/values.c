@@ -154,7 +154,7 @@ bool ei_duck_put_values(const struct ei_field *type, const struct ei_value *valu
         else if (x->kind == EI_VALUE_BYTES)
             duckdb_vector_assign_string_element_len(v, i, x->count > 0 ? x->bytes : "", x->count);
         else if (type->type == EI_FIELD_FLOAT)
-            memcpy(data + i * width, &(float){(float)x->real}, sizeof(float));
+            ((float *)(void *)data)[i] = (float)x->real;
         else
             memcpy(data + i * width, &x->decimal, width); /* the low bytes of any number */
     }

@@ -120,10 +120,10 @@ static enum ei_match match_stats(const struct ei_predicate *p, const struct ei_p
     enum ei_match of_null = match_value(p, by, EI_NULL_VALUE);
     if (rows > 0 && s->nulls == rows)
         return of_null;
-    /* Old writers let NaN spoil both bounds. */
-    bool spoiled = is_nan(s->lower) || is_nan(s->upper);
-    enum ei_match m =
-        match_range(p, spoiled ? &(struct range){by} : &(struct range){by, s->lower, s->upper});
+    struct range r = {by, s->lower, s->upper};
+    if (is_nan(s->lower) || is_nan(s->upper)) /* old writers let NaN spoil both bounds */
+        r.lower = r.upper = EI_NULL_VALUE;
+    enum ei_match m = match_range(p, &r);
     if (s->nans != 0 && ei_field_value_kind(p->field) == EI_VALUE_REAL &&
         match_value(p, by, ei_value_real((double)NAN)) != m)
         return EI_MATCH_SOME;

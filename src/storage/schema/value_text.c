@@ -187,7 +187,7 @@ static void put_decimal(__int128 n, int scale, struct ei_buf *out) {
     int count = 0;
     ei_buf_puts(out, n < 0 ? "-" : "");
     for (; (n != 0 || count <= scale) && count < (int)sizeof digits; n /= 10)
-        digits[count++] = (char)('0' + abs((int)(n % 10)));
+        digits[count++] = (char)('0' + (n < 0 ? -(n % 10) : n % 10));
     while (count > 0) {
         if (count == scale)
             ei_buf_putc(out, '.');

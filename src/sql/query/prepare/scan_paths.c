@@ -59,6 +59,9 @@ static const char *in_store(struct ei_scan_paths *p, const char *uri, bool insid
 static int check_local(struct ei_scan_paths *p, const char *path, bool inside, struct ei_error *e) {
     if (inside && ei_table_is_own(p->definition))
         return 0;
+    if (inside && p->in->catalog->rules.len > 0) /* a link may lead out of it */
+        inside = ei_path_is_below(ei_arena_adopt(&p->memory, ei_real_path(path)),
+                                  ei_arena_adopt(&p->memory, ei_real_path(p->snapshot->directory)));
     p->guard.in = p->in;
     p->guard.of_table = inside && p->definition->name.catalog == NULL;
     return !p->guard.of_table && p->in->catalog->rules.len > 0

@@ -25,11 +25,11 @@ static void set_constant(struct ei_arena *a, const struct ei_field *f, struct ei
     out->values = EI_PQ_CONSTANT;
     if (v.kind == EI_VALUE_NULL || v.kind != ei_field_value_kind(f))
         return;
-    duckdb_string_t *slot = ei_arena_alloc(a, sizeof *slot);
+    void *slot = ei_arena_alloc(a, sizeof(duckdb_string_t));
     if (v.kind == EI_VALUE_BYTES)
         ei_scan_put_string(NULL, slot, 0, v.bytes, v.count, true);
     else if (f->type == EI_FIELD_FLOAT)
-        memcpy(slot, &(float){(float)v.real}, sizeof(float));
+        *(float *)slot = (float)v.real;
     else
         memcpy(slot, &v.integer, sizeof v.integer);
     out->constant = slot;

@@ -205,10 +205,11 @@ static const char *convert(struct group *g, const struct ei_field *f, const stru
 /* ---- columns ---- */
 
 static const char *constant_of(const struct group *g, const struct ei_field *f, size_t file) {
+    static const struct ei_field LOCAL_TIME = {.type = EI_FIELD_TIMESTAMP};
     const struct ei_data_file *d = &g->scan->items[g->first + file];
     const struct ei_value v = *ei_data_constant(d, f->id);
     bool local = d->local_times && f->type == EI_FIELD_TIMESTAMPTZ && f->id >= 0;
-    return literal(g, local ? &(struct ei_field){.type = EI_FIELD_TIMESTAMP} : f, v);
+    return literal(g, local ? &LOCAL_TIME : f, v);
 }
 
 /* NULL if the files have none for this column. */

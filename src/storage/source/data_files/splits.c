@@ -83,7 +83,7 @@ static void estimate(struct planning *p, uint64_t target_bytes) {
     for (size_t i = 0; i < columns.count; i++) {
         out->ranges[i] = range_of(p, &columns.items[i]);
         if (p->sorted == NULL && ascends(p, &columns.items[i], target_bytes)) {
-            p->sorted = &columns.items[i];
+            p->sorted = columns.items + i;
             out->apart = i + 1;
         }
     }
