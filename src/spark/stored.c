@@ -9,7 +9,7 @@ const char *ei_spark_translate(struct ei_arena *a, const char *expression,
                                const char *time_zone, struct ei_error *e) {
     struct ei_map settings = {0};
     const struct ei_spark_ask ask = {
-        .arena = a, .settings = &settings, .user = "", .directory = "/"};
+        .arena = a, .settings = &settings, .wide = true, .user = "", .directory = "/"};
     struct ei_spark_answer answer;
     struct ei_spark_fail fail;
     struct ei_compiler c;

@@ -189,7 +189,8 @@ def test_merges_against_duckdb():
                    "NOT MATCHED AND s.v <> 1 THEN INSERT VALUES (s.id, s.k, s.v)",
                    "NOT MATCHED BY SOURCE AND t.v = 3 THEN " + chance.choice(["DELETE", "UPDATE SET v = 4"])]
         chosen = sorted(chance.sample(range(len(clauses)), chance.randint(1, 4)))
-        merges.append(f"MERGE INTO @ t USING ({source}) s ON t.id = s.id" + "".join(f" WHEN {clauses[i]}" for i in chosen))
+        merges.append(f"MERGE INTO @ t USING ({source}) s ON t.id = s.id" +
+                      "".join(f" WHEN {clauses[i]}" for i in chosen))
     path = CLUSTER.home + "/merged.parquet"
     oracle_run(f"CREATE TABLE o AS {start}; {'; '.join(merges).replace('@', 'o')}; COPY o TO '{path}'")
     tables = [Table(kind, "id LONG, k LONG, v LONG", "PARTITIONED BY (k)", properties).native for kind, properties in
@@ -394,6 +395,16 @@ def test_concurrent_writers():
     with ThreadPoolExecutor(3) as pool:
         list(pool.map(lambda n: t.save(f"SELECT {n} n", "append"), range(3)))
     t.has((0,), (1,), (2,))
+
+
+def test_columns_move_during_an_update():
+    t = Table("iceberg", "a INT, b INT")
+    t.run("INSERT INTO @ VALUES (0, 100)")
+    with ThreadPoolExecutor(1) as pool:
+        moves = pool.submit(t.run, *(f"ALTER TABLE @ ALTER COLUMN {name} FIRST" for name in "ba" * 6))
+        t.run(*["UPDATE @ SET a = a + 1"] * 3)
+        moves.result()
+    t.has((3, 100))
 
 
 def test_object_store():

@@ -74,6 +74,9 @@ static int begin(struct change *x, enum ei_statement_kind kind, const char *alia
         return -1;
     deed->returns_result = ei_is_delta(x->table);
     x->merge = &x->statement->merge;
+    for (size_t i = 0; ei_is_open(x->table) && i < x->target->columns.count; i++)
+        EI_APPEND(x->c, &x->statement->definition.columns,
+                  (struct ei_table_column){.name = x->target->columns.items[i].name});
     x->merge->alias = "target";
     x->merge->column_aliases = name_columns(x, "target", x->target);
     return 0;

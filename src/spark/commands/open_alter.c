@@ -122,6 +122,7 @@ int ei_change_table(struct ei_compiler *c, const struct ei_spark_command *comman
 
 static int constant_of(struct ei_compiler *c, const struct ei_expr *e, const struct ei_field *type,
                        struct ei_value *out) {
+    static const struct ei_field MICROSECONDS = {.type = EI_FIELD_LONG};
     const char *text = NULL;
     if (type->type >= EI_FIELD_STRUCT) {
         struct ei_value *items = ei_arena_calloc(c->arena, e->args.count, sizeof *items);
@@ -142,9 +143,8 @@ static int constant_of(struct ei_compiler *c, const struct ei_expr *e, const str
         0)
         return -1;
     *out = EI_NULL_VALUE;
-    return text == NULL || ei_value_parse(
-                               c->arena, instant ? &(struct ei_field){.type = EI_FIELD_LONG} : type,
-                               text, strlen(text), out)
+    return text == NULL ||
+                   ei_value_parse(c->arena, instant ? &MICROSECONDS : type, text, strlen(text), out)
                ? 0
                : EI_REFUSE(c, "The value %s is not supported as an argument of a procedure", text);
 }

@@ -143,9 +143,10 @@ int ei_spark_statements_run(struct ei_spark_operation *op, const struct ei_spark
                 continue;
             }
             /* ANALYZE is stale after any write, and a commit conflict has had its retries. */
-            op->outdated = statement.if_unchanged && e->code == EI_STALE &&
-                           e->condition != EI_CONDITION_COMMIT_CONFLICT &&
-                           statement.kind != EI_STATEMENT_ANALYZE;
+            op->outdated =
+                (statement.if_unchanged || (*done == 0 && statement.merge.clauses.count > 0)) &&
+                e->code == EI_STALE && e->condition != EI_CONDITION_COMMIT_CONFLICT &&
+                statement.kind != EI_STATEMENT_ANALYZE;
             op->outdated |= lost_creation(&statement, e);
             return -1;
         }

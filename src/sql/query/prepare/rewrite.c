@@ -141,13 +141,25 @@ int ei_rewrite_overwrite(struct ei_table_write *x, const struct ei_statement *me
                : -1;
 }
 
+/* Aliases go by position, so Spark says which columns it has compiled the statement for. */
+static int check_same_columns(const struct ei_table_write *x) {
+    const struct ei_table_columns seen = x->s->definition.columns;
+    const struct ei_field_list now = x->t->base->schema.children;
+    for (size_t i = 0; i < seen.count; i++)
+        if (now.count != seen.count || strcmp(now.items[i].name, seen.items[i].name) != 0)
+            return ei_fail(x->e, EI_STALE,
+                           "the columns of %s were changed meanwhile: run the statement again",
+                           x->table->key);
+    return 0;
+}
+
 static int change_open(struct ei_table_write *x, const struct ei_table_definition *there) {
     const struct ei_statement *s = x->s;
     struct ei_dml m;
     enum ei_operation operation = s->kind == EI_STATEMENT_DELETE   ? EI_OPERATION_DELETE
                                   : s->kind == EI_STATEMENT_UPDATE ? EI_OPERATION_UPDATE
                                                                    : EI_OPERATION_MERGE;
-    if (ei_table_write_open(x, there, operation) != 0)
+    if (ei_table_write_open(x, there, operation) != 0 || check_same_columns(x) != 0)
         return -1;
     if (x->t->condition == NULL)
         x->t->condition = ei_arena_strdup(

@@ -226,8 +226,9 @@ static int translate_rule(struct ei_table_write *x, const struct ei_column_rule 
                                   time_zone(x->in), x->e);
     if (*out == NULL)
         return ei_wrap(x->e, "table %s has the expression %.200s", x->table->key, rule->expression);
-    if (rule->kind == EI_RULE_DEFAULT && ei_field_child(schema, f->name) == f)
-        x->table->columns.items[f - schema->children.items].default_sql = *out;
+    for (size_t i = 0; rule->kind == EI_RULE_DEFAULT && i < x->table->columns.count; i++)
+        if (&schema->children.items[i] == f)
+            x->table->columns.items[i].default_sql = *out;
     return 0;
 }
 
