@@ -55,7 +55,7 @@ static int find_partitions(const struct expansion *x, const struct ei_plain_tabl
     (void)ei_schema_number(&schema, 0);
     if (t->catalog->ops->partitions(t->catalog, t->d, &all, x->e) != 0 ||
         (schema.children.count == t->d->columns.count &&
-         ei_scan_predicate(x->b, x->sql, name, &schema, &filter, NULL, x->e) != 0))
+         ei_scan_predicate(x->b, x->sql, false, name, &schema, &filter, NULL, x->e) != 0))
         return -1;
     for (size_t i = 0; i < all.count; i++)
         if (may_match(a, filter, &schema, t->d, all.items[i].values))
