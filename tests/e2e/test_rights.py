@@ -323,7 +323,7 @@ STATEMENTS = {
     "DROP_STREAM": ("n", "DROP STREAM of_anna"), "SHOW_COMMENT": ("y", "SHOW COMMENT ON TABLE nests"),
     "SET": ("y", "SET TimeZone = 'UTC'"), "GRANT": ("n", "GRANT SELECT ON nests TO rita"),
     "REVOKE": ("n", "REVOKE SELECT ON nests FROM rita"), "SHOW_GRANTS": ("y", "SHOW GRANTS"),
-    "DROP_TABLE": ("n", "DROP TABLE nests"),
+    "CALL": ("n", "OPTIMIZE logged"), "DROP_TABLE": ("n", "DROP TABLE nests"),
 }
 ONLY_OF_SPARK = {"CREATE_FUNCTION", "DROP_FUNCTION"}
 
@@ -331,6 +331,7 @@ ONLY_OF_SPARK = {"CREATE_FUNCTION", "DROP_FUNCTION"}
 def test_statements():
     kinds = set(re.findall(r"^    X\((\w+),", text("src", "sql", "statement", "statement.h"), re.M)) - ONLY_OF_SPARK
     assert len(kinds) > 12 and kinds == set(STATEMENTS), kinds ^ set(STATEMENTS)
+    works("anna", "sql", "CREATE TABLE logged USING delta AS SELECT 1 AS a")
     for kind in STATEMENTS:
         wanted, statement = STATEMENTS[kind]
         for person, may in zip(PEOPLE, ("n", "n", wanted, "y")):
@@ -338,6 +339,7 @@ def test_statements():
             assert done.returncode == (0 if may == "y" else 5), (person, kind, done.stderr)
             if person == "ben" and may == "n":
                 assert "anna" in one_sentence(done.stderr), done.stderr
+    works("anna", "sql", "DROP TABLE logged")
     works("anna", "sql", "CREATE TABLE nests AS SELECT 1 AS a")
 
 
