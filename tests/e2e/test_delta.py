@@ -1,5 +1,6 @@
 """Delta tables from PySpark: random histories with deltalake, the class DeltaTable, and table features."""
 import os
+import uuid
 
 import harness
 import spark_session
@@ -10,6 +11,8 @@ spark_session.enter_client_python()
 import delta_history as history  # noqa: E402
 from delta.connect import plan  # noqa: E402
 from delta.tables import DeltaTable, IdentityGenerator  # noqa: E402
+from pyspark.sql import functions  # noqa: E402
+from pyspark.sql.connect import proto  # noqa: E402
 from pyspark.sql.connect.dataframe import DataFrame  # noqa: E402
 
 CLUSTER = None
@@ -72,6 +75,25 @@ def test_delta_table():
         clone = table.cloneAtVersion(2, name, True)
         assert rows(clone.toDF()) == [(1, 1, 2, 10), (2, 2, 4, 15)]
         assert clone.detail().first().clusteringColumns == ["k"]
+
+
+def test_reattaching_repeats_no_change():
+    spark, path, client = session(), temporary(), session().client
+    spark.range(1).write.format("delta").save(path)
+    table = DeltaTable.forPath(spark, path)
+    update = plan.UpdateTable(table._plan, None, [plan.Assignment(functions.expr("id"), functions.expr("id + 1"))])
+    request = client._execute_plan_request_with_metadata(str(uuid.uuid4()))
+    request.plan.CopyFrom(update.to_proto(client))
+    request.request_options.add().reattach_options.reattachable = True
+    again = proto.ReattachExecuteRequest(session_id=request.session_id, user_context=request.user_context,
+                                         operation_id=request.operation_id)
+    broken = client._stub.ExecutePlan(request, metadata=client._builder.metadata())
+    next(broken)
+    broken.cancel()
+    for _ in range(2):
+        *_, last = client._stub.ReattachExecute(again, metadata=client._builder.metadata())
+        assert last.HasField("result_complete")
+    assert rows(table.toDF()) == [(1,)]
 
 
 def test_convert():

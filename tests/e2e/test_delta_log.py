@@ -110,6 +110,15 @@ def test_damage_and_missing_features_are_named():
     assert "feature catalogManaged" in refusal(f"FROM {table}")
 
 
+def test_a_file_is_removed_as_its_writer_spelled_it():
+    """Spark compares paths without decoding them."""
+    table = Table().create(1)
+    add = table.actions(1)[-1]["add"]
+    os.rename(f"{table.path}/{add['path']}", f"{table.path}/éé")
+    sql(f"UPDATE {table.put(1, {'add': {**add, 'path': 'é%C3%A9'}})} SET id = 2")
+    assert [action["remove"]["path"] for action in table.actions(2) if "remove" in action] == ["é%C3%A9"]
+
+
 def test_the_cache_notices_a_replaced_table():
     first, second = Table().create(1), Table().create()
     sql(f"INSERT INTO {second} VALUES (2)")

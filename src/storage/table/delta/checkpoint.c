@@ -47,7 +47,7 @@ static struct ei_value copy_file(struct ei_arena *a, const struct ei_field *type
                                  struct ei_value v) {
     struct ei_delta_file f = {0};
     struct ei_buf stats = {0};
-    memcpy(&f, v.items, v.count < FILE_VALUES ? v.count * sizeof v : sizeof f);
+    memcpy(&f, v.items, EI_MIN(v.count * sizeof v, sizeof f));
     if (is_absent(f.vector))
         f.vector = EI_NULL_VALUE;
     if (v.count > FILE_VALUES && f.stats.count == 0 && v.items[FILE_VALUES].count > 0) {

@@ -93,7 +93,7 @@ struct ei_value ei_delta_json_parse(struct ei_arena *a, const struct ei_field *t
 
 static void write_items(const struct ei_field *type, struct ei_value v, struct ei_buf *out) {
     ei_buf_putc(out, type->type == EI_FIELD_LIST ? '[' : '{');
-    for (size_t i = 0, begin = out->len; i < v.count; i++) {
+    for (size_t i = 0, begin = out->len; type->children.count > 0 && i < v.count; i++) {
         const struct ei_field *f = &type->children.items[i % type->children.count];
         if (type->type == EI_FIELD_STRUCT && v.items[i].kind == EI_VALUE_NULL)
             continue;

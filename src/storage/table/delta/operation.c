@@ -139,8 +139,8 @@ static const char *column_json(struct ei_delta_commit *c, struct ei_strings path
     struct ei_field column = found != NULL ? *found : (struct ei_field){0};
     struct ei_buf text = {0};
     column.name = ei_path_dotted(c->memory, path);
-    json_object *type = ei_delta_type_json(
-        c->memory, &(struct ei_field){.type = EI_FIELD_STRUCT, .children = {&column, 1}});
+    const struct ei_field row = {.type = EI_FIELD_STRUCT, .children = {&column, 1}};
+    json_object *type = ei_delta_type_json(c->memory, &row);
     ei_doc_write(ei_doc_at(type, "fields", 0), &text);
     json_object_put(type);
     return ei_arena_adopt(c->memory, text.data);
