@@ -1,6 +1,7 @@
 /* Reading checkpoints: classic, multi-part, and V2 with sidecars. */
 #include "storage/table/delta/log.h"
 
+#include "foundation/base/mem.h"
 #include "storage/source/parquet/records.h"
 #include "storage/table/delta/json.h"
 #include "storage/table/delta/paths.h"
