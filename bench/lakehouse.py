@@ -37,6 +37,8 @@ class Unsupported(Exception):
 class System:
     def __init__(self, name: str, ask: Ask, home: str, answers: dict[str, Rows]) -> None:
         self.name, self.ask, self.home, self.answers = name, ask, home, answers
+        if name == "Sail":
+            return
         for key, value in {"": "org.apache.iceberg.spark.SparkCatalog", ".type": "hadoop", ".warehouse": home}.items():
             self.run(f"SET spark.sql.catalog.lake{key} = {value}")
 
