@@ -54,6 +54,7 @@ def attempt(sql, statement):
 def run_suite(options, provision=True):
     import pytest
     from pyspark.sql import SparkSession
+    sys.path.insert(0, os.getcwd())
     with Cluster(workers=1, cores=2, options=["--spark-port", "15002"]):
         spark = SparkSession.builder.remote("sc://localhost:15002").config(map=SETTINGS).getOrCreate()
         if provision:
