@@ -103,6 +103,22 @@ def test_equality_deletes_and_files_without_ids():
     assert (done[0], done[1], done[4]) == (2, 1, 1) and ids("upserted") == [2, 4]
 
 
+def test_imported_files_with_narrower_types():
+    import pyarrow as pa
+    import pyarrow.parquet
+
+    def schema(uuid, number):
+        return pa.schema([("u", uuid), pa.field("l", pa.list_(number), False),
+                          pa.field("m", pa.map_(pa.string(), number), False)])
+
+    table = served_catalog(CLUSTER).create_table("default.narrow", schema(pa.uuid(), pa.int64()))
+    path = table.location() + "/imported.parquet"
+    pyarrow.parquet.write_table(pa.table([[b"\xab" * 16], [[1]], [{"k": 2}]], schema(pa.binary(16), pa.int32())), path)
+    table.add_files([path])
+    assert sql("SELECT * FROM narrow") == [("abababab-abab-abab-abab-abababababab", [1], {"k": 2})]
+    assert sql("SELECT upper(left(u, 2)) FROM narrow WHERE u <> 'none'") == [("AB",)]
+
+
 def test_branches_tags_and_rollbacks():
     sql("CREATE TABLE forked USING iceberg AS SELECT 1 AS id", "ALTER TABLE forked CREATE TAG one RETAIN 2 DAYS",
         "ALTER TABLE forked CREATE BRANCH audit WITH SNAPSHOT RETENTION 3 SNAPSHOTS 1 HOURS",
