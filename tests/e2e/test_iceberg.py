@@ -53,6 +53,7 @@ def test_every_type_as_a_partition_and_a_bound():
     assert row["n 1"] == {"x": [1], "y": [("k", 1)]}
     file = next(f for f in table.inspect.files().to_pylist() if f["partition"]["a"])
     assert file["partition"] == {name: row[name] for name in values}
+    assert "/j=2024-02-29T10%3A00%3A00/" in file["file_path"] and "/l=AP8%3D/" in file["file_path"]
     for name in values:
         bounds = file["readable_metrics"][name]
         wanted = ("a/b = ü 01234567", "a/b = ü 01234568") if name == "k" else (row[name], row[name])

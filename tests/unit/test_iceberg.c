@@ -75,7 +75,9 @@ static json_object *append_request(int id, int sequence, int first_row) {
 static void updates_keep_the_history_true(void **state) {
     struct ei_iceberg_metadata m = {0};
     assert_int_equal(apply(&m, creation("/t")), EI_OK);
-    assert_int_equal(m.spec->fields.items[0].source_id, 2);
+    assert_int_equal(
+        ei_doc_int(ei_doc_at(ei_doc_at(m.json, "partition-specs", 0), "fields", 0), "source-id", 0),
+        2);
     assert_int_equal(apply(&m, creation("/t")), EI_STALE);
     for (int i = 1; i <= 3; i++)
         assert_int_equal(apply(&m, append_request(i, i, 10 * i)), EI_OK);

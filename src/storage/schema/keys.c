@@ -2,8 +2,10 @@
  * bytes or text in hexadecimal digits, so that it cannot be taken for NULL. */
 #include "storage/schema/keys.h"
 
+#include "foundation/base/base64.h"
 #include "foundation/base/mem.h"
 #include "sql/runtime/files/layout.h"
+#include "sql/runtime/native/calendar.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -140,21 +142,35 @@ bool ei_key_parse(struct ei_arena *a, const struct ei_field *result, const char 
            (kind == EI_VALUE_BYTES || ei_value_parse(a, result, out->bytes, out->count, out));
 }
 
-static void put_readable(const struct ei_partition_field *p, const struct ei_field *source,
-                         struct ei_value v, struct ei_buf *out) {
-    const struct ei_field result = ei_transform_result(p, source);
-    int64_t unit = p->transform == EI_TRANSFORM_MONTH ? 12 : 24;
-    int64_t rest = (v.integer % unit + unit) % unit,
-            whole = v.integer / unit - (v.integer % unit < 0);
-    if (p->transform == EI_TRANSFORM_YEAR) {
-        ei_buf_printf(out, "%04" PRId64, 1970 + v.integer);
+static void print_iso(const struct ei_field *type, struct ei_value v, struct ei_buf *out) {
+    size_t begin = out->len;
+    ei_value_print(type, v, out);
+    bool timestamp = type->type >= EI_FIELD_TIMESTAMP && type->type <= EI_FIELD_TIMESTAMPTZ_NS;
+    char *blank = timestamp && out->len > begin ? strchr(out->data + begin, ' ') : NULL;
+    if (blank != NULL)
+        *blank = 'T';
+    if (type->type == EI_FIELD_TIMESTAMPTZ || type->type == EI_FIELD_TIMESTAMPTZ_NS)
+        ei_buf_puts(out, "+00:00");
+}
+
+void ei_partition_print(const struct ei_partition_field *p, const struct ei_field *type,
+                        struct ei_value v, struct ei_buf *out) {
+    int64_t n = v.kind == EI_VALUE_INTEGER ? (int32_t)v.integer : 0;
+    if (v.kind == EI_VALUE_NULL || v.kind != ei_field_value_kind(type)) {
+        ei_buf_puts(out, "null");
+    } else if (p->transform == EI_TRANSFORM_YEAR) {
+        ei_buf_printf(out, "%04" PRId64, 1970 + n);
     } else if (p->transform == EI_TRANSFORM_MONTH) {
-        ei_buf_printf(out, "%04" PRId64 "-%02" PRId64, 1970 + whole, rest + 1);
+        int64_t years = ei_floor_div(n, 12);
+        ei_buf_printf(out, "%04" PRId64 "-%02" PRId64, 1970 + years, n - 12 * years + 1);
     } else if (p->transform == EI_TRANSFORM_HOUR) {
-        ei_value_print(&(struct ei_field){.type = EI_FIELD_DATE}, ei_value_integer(whole), out);
-        ei_buf_printf(out, "-%02" PRId64, rest);
+        int64_t days = ei_floor_div(n, 24);
+        ei_value_print(&(struct ei_field){.type = EI_FIELD_DATE}, ei_value_integer(days), out);
+        ei_buf_printf(out, "-%02" PRId64, n - 24 * days);
+    } else if (type->type == EI_FIELD_BINARY || type->type == EI_FIELD_FIXED) {
+        ei_base64_encode(out, v.bytes, v.count);
     } else {
-        ei_value_print(&result, v, out);
+        print_iso(type, v, out);
     }
 }
 
@@ -178,8 +194,12 @@ void ei_partition_folder(const struct ei_field *schema, const struct ei_partitio
         size_t limit = out->len + FOLDER_BYTES_MAX;
         bool is_null = source == NULL || values[i].kind == EI_VALUE_NULL;
         ei_buf_puts(&text, !is_null ? "" : as_hive ? EI_NULL_PARTITION : "null");
-        if (!is_null)
-            put_readable(&spec->items[i], source, values[i], &text);
+        if (!is_null && as_hive) {
+            ei_value_print(source, values[i], &text);
+        } else if (!is_null) {
+            const struct ei_field result = ei_transform_result(&spec->items[i], source);
+            ei_partition_print(&spec->items[i], &result, values[i], &text);
+        }
         put_escaped(spec->items[i].name, as_hive, out);
         ei_buf_putc(out, '=');
         put_escaped(text.data, as_hive && !is_null && source->type != EI_FIELD_BINARY, out);

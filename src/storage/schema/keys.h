@@ -19,5 +19,8 @@ void ei_partition_folder(const struct ei_field *schema, const struct ei_partitio
 /* A number whose order is the Z-order of these expressions, by their ranks among a task's rows. */
 const char *ei_z_order_sql(struct ei_arena *a, struct ei_strings values);
 bool ei_bytes_of_hex(struct ei_arena *a, const char *text, size_t len, struct ei_value *out);
+/* A partition value of this type as Iceberg shows it, such as 2024-02 for a month. */
+void ei_partition_print(const struct ei_partition_field *p, const struct ei_field *type,
+                        struct ei_value v, struct ei_buf *out);
 
 #endif

@@ -210,7 +210,7 @@ static int create(struct ei_served *r, const struct ei_table_definition *d,
 int ei_served_create_table(struct ei_served *r) {
     const char *location = ei_doc_text(r->body, "location");
     struct ei_table_definition d;
-    struct ei_iceberg_table absent;
+    struct ei_iceberg_table absent = {0};
     r->name.name = ei_doc_text(r->body, "name");
     if (place(r, location, &d, &absent) != 0)
         return -1;
@@ -226,7 +226,7 @@ int ei_served_create_table(struct ei_served *r) {
 int ei_served_commit(struct ei_served *r) {
     const char *location = "";
     struct ei_table_definition d;
-    struct ei_iceberg_table absent;
+    struct ei_iceberg_table absent = {0};
     if (ei_doc_find(r->body, "requirements", "type", "assert-create") == NULL)
         return ei_served_find_table(r) == 0 ? update_table(r) : -1;
     EI_DOC_EACH(update, r->body, "updates") {

@@ -116,7 +116,7 @@ static int set_identifiers(const struct definer *d, json_object *schema) {
     const struct ei_metadata_change *set = last_change(d, EI_CHANGE_SET_IDENTIFIERS);
     const struct ei_metadata_change *drop = last_change(d, EI_CHANGE_DROP_IDENTIFIERS);
     const char *key = "identifier-field-ids";
-    if (set == NULL && !d->t->replaces_schema)
+    if (set == NULL && d->base->schema != NULL && !d->t->replaces_schema)
         ei_doc_carry(schema, d->base->schema->json, key);
     for (size_t i = 0; set != NULL && i < set->terms.count; i++)
         ei_doc_append(schema, key, json_object_new_int(id_at(d, set->terms.items[i].path)));

@@ -2,6 +2,7 @@
 #include "storage/table/iceberg/table.h"
 
 #include "foundation/base/mem.h"
+#include "storage/schema/keys.h"
 #include "storage/source/deletion_vector.h"
 
 #include <stdlib.h>
@@ -181,8 +182,7 @@ static void put_range_bound(struct inspector *x, const struct ei_iceberg_spec *s
                             struct ei_avro_bytes bytes) {
     const struct ei_field *type = &spec->types.items[i];
     struct ei_buf text = {0};
-    ei_iceberg_partition_print(&spec->fields.items[i], type, ei_iceberg_value_decode(type, bytes),
-                               &text);
+    ei_partition_print(&spec->fields.items[i], type, ei_iceberg_value_decode(type, bytes), &text);
     put(x, ei_value_string(ei_arena_adopt(&x->scratch, ei_buf_steal(&text))));
 }
 

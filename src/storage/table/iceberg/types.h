@@ -50,8 +50,5 @@ json_object *ei_iceberg_value_json(const struct ei_field *type, struct ei_value 
 /* A bound of at most `length` characters or bytes. NULL if there is none such. */
 struct ei_value ei_iceberg_bound_shorten(struct ei_arena *a, const struct ei_field *type,
                                          struct ei_value v, size_t length, bool upper);
-/* A partition value as people see it, such as 2024-02 for a month. */
-void ei_iceberg_partition_print(const struct ei_partition_field *p, const struct ei_field *type,
-                                struct ei_value v, struct ei_buf *out);
 
 #endif

@@ -1,14 +1,12 @@
-/* Single values: as bytes in bounds, as JSON in defaults, and as text in the names of partitions.
- */
+/* Single values: as bytes in bounds, and as JSON in defaults. */
 #include "storage/table/iceberg/types.h"
 
-#include "foundation/base/base64.h"
 #include "foundation/base/bytes.h"
 #include "foundation/base/utf8.h"
 #include "sql/runtime/native/calendar.h"
+#include "storage/schema/keys.h"
 #include "storage/text/avro/encode.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 static bool is_timestamp(const struct ei_field *f) {
@@ -63,6 +61,7 @@ struct ei_avro_bytes ei_iceberg_value_encode(struct ei_arena *a, const struct ei
     struct ei_buf b = {0};
     if (v.kind == EI_VALUE_NULL)
         return (struct ei_avro_bytes){0};
+    float narrow = v.kind == EI_VALUE_REAL && type->type == EI_FIELD_FLOAT ? (float)v.real : 0;
     ei_buf_append(&b, "", 0);
     if (v.kind == EI_VALUE_INTEGER)
         ei_put_int(&b, (uint64_t)v.integer,
@@ -70,7 +69,7 @@ struct ei_avro_bytes ei_iceberg_value_encode(struct ei_arena *a, const struct ei
                    : type->type <= EI_FIELD_INT || type->type == EI_FIELD_DATE ? 4
                                                                                : 8);
     else if (v.kind == EI_VALUE_REAL && type->type == EI_FIELD_FLOAT)
-        ei_buf_append(&b, &(float){(float)v.real}, sizeof(float));
+        ei_buf_append(&b, &narrow, sizeof narrow);
     else if (v.kind == EI_VALUE_REAL)
         ei_buf_append(&b, &v.real, sizeof v.real);
     else if (v.kind == EI_VALUE_DECIMAL)
@@ -152,16 +151,6 @@ bool ei_iceberg_value_parse(struct ei_arena *a, const struct ei_field *type, jso
                            : ei_value_parse(a, type, text, strlen(text), out);
 }
 
-static void print_iso(const struct ei_field *type, struct ei_value v, struct ei_buf *out) {
-    size_t begin = out->len;
-    ei_value_print(type, v, out);
-    char *blank = is_timestamp(type) && out->len > begin ? strchr(out->data + begin, ' ') : NULL;
-    if (blank != NULL)
-        *blank = 'T';
-    if (type->type == EI_FIELD_TIMESTAMPTZ || type->type == EI_FIELD_TIMESTAMPTZ_NS)
-        ei_buf_puts(out, "+00:00");
-}
-
 static json_object *items_json(const struct ei_field *type, struct ei_value v) {
     bool list = type->type == EI_FIELD_LIST;
     json_object *json = list ? json_object_new_array() : json_object_new_object();
@@ -196,31 +185,9 @@ json_object *ei_iceberg_value_json(const struct ei_field *type, struct ei_value 
     for (size_t i = 0; is_binary(type) && i < v.count; i++)
         ei_buf_printf(&text, "%02X", (unsigned char)v.bytes[i]);
     if (!is_binary(type))
-        print_iso(type, v, &text);
+        ei_partition_print(&(struct ei_partition_field){.transform = EI_TRANSFORM_IDENTITY}, type,
+                           v, &text);
     json_object *json = json_object_new_string_len(text.data, (int)text.len);
     ei_buf_release(&text);
     return json;
-}
-
-/* ---- partitions ---- */
-
-void ei_iceberg_partition_print(const struct ei_partition_field *p, const struct ei_field *type,
-                                struct ei_value v, struct ei_buf *out) {
-    int64_t n = v.kind == EI_VALUE_INTEGER ? (int32_t)v.integer : 0;
-    if (v.kind == EI_VALUE_NULL || v.kind != ei_field_value_kind(type)) {
-        ei_buf_puts(out, "null");
-    } else if (p->transform == EI_TRANSFORM_YEAR) {
-        ei_buf_printf(out, "%04" PRId64, 1970 + n);
-    } else if (p->transform == EI_TRANSFORM_MONTH) {
-        int64_t years = ei_floor_div(n, 12);
-        ei_buf_printf(out, "%04" PRId64 "-%02" PRId64, 1970 + years, n - 12 * years + 1);
-    } else if (p->transform == EI_TRANSFORM_HOUR) {
-        int64_t days = ei_floor_div(n, 24);
-        ei_value_print(&(struct ei_field){.type = EI_FIELD_DATE}, ei_value_integer(days), out);
-        ei_buf_printf(out, "-%02" PRId64, n - 24 * days);
-    } else if (is_binary(type)) {
-        ei_base64_encode(out, v.bytes, v.count);
-    } else {
-        print_iso(type, v, out);
-    }
 }
