@@ -58,6 +58,7 @@ def test_delta_table():
     source, target = spark.sql("SELECT * FROM VALUES (2, 20), (3, 30) AS s(k, v)"), table.toDF()
     merge = table.alias("t").merge(source, target.k == source.k).whenMatchedUpdate(set={"v": source.v + target.v})
     assert rows(merge.whenNotMatchedInsert(values={"k": source.k, "v": "s.v"}).execute()) == [(2, 1, 0, 1)]
+    assert "none of the columns" in error_of(table.merge(spark.range(1), "k = id").whenMatchedUpdateAll().execute)
     table.update(target.k == 3, {"v": "v + 1"})
     table.delete("k = 1")
     highest = rows(table.toDF())[-1][-1]  # identity values may have gaps

@@ -110,6 +110,18 @@ def test_damage_and_missing_features_are_named():
     assert "feature catalogManaged" in refusal(f"FROM {table}")
 
 
+def test_variants_without_an_annotation():
+    table = Table()
+    sql(f"CREATE TABLE {table} (id JSON) USING delta")
+    for version, part in ((1, {"value": b"\x0c\x07"}), (2, {"typed_value": 7})):
+        path = f"{table.path}/{version}.parquet"
+        pyarrow.parquet.write_table(pyarrow.table({"id": [{"metadata": b"\1\0\0", **part}]}), path)
+        table.put(version, {"add": {"path": path, "size": os.path.getsize(path), "partitionValues": {},
+                                    "modificationTime": 0, "dataChange": True}})
+    assert sql(f"SELECT id::INT FROM {table} AT (VERSION => 1)")[0][0] == 7
+    assert "2.parquet cannot be read as JSON" in refusal(f"SELECT id::INT FROM {table}")
+
+
 def test_a_file_is_removed_as_its_writer_spelled_it():
     """Spark compares paths without decoding them."""
     table = Table().create(1)

@@ -238,6 +238,9 @@ static int put_values(struct change *x, const struct ei_rel *input, struct ei_as
         EI_APPEND(x->c, &w->columns, d->name);
         EI_APPEND(x->c, &w->values, sql);
     }
+    if (values != NULL && w->by_name && w->values.count == 0)
+        return EI_REJECT(x->c, "DELTA_MERGE_UNRESOLVED_EXPRESSION",
+                         "MERGE: the source has none of the columns that * needs.");
     return values != NULL ? 0 : -1;
 }
 

@@ -172,6 +172,16 @@ static const char *convert_collection(struct group *g, const struct ei_field *f,
                x, item, key, value);
 }
 
+/* DuckDB assembles a shredded variant only if the file annotates it. */
+static bool is_plain_variant(const struct group *g, const struct ei_pq_node *n) {
+    const struct ei_pq_node *part = ei_pq_first_child(&g->footer, n);
+    for (size_t i = 0; part != NULL && i < n->children;
+         i++, part = ei_pq_next_sibling(&g->footer, part))
+        if (!ei_pq_bytes_are(part->name, "metadata") && !ei_pq_bytes_are(part->name, "value"))
+            return false;
+    return n->children == 2;
+}
+
 static const char *convert(struct group *g, const struct ei_field *f, const struct ei_pq_node *n,
                            const char *x) {
     if (n == NULL || (f->type < EI_FIELD_VARIANT && n->children > 0))
@@ -187,8 +197,9 @@ static const char *convert(struct group *g, const struct ei_field *f, const stru
     case EI_FIELD_VARIANT:
         if (n->variant || n->children == 0)
             return x;
-        return n->children > 2 ? misfit(g, f)
-                               : SQL("variant_bytes_to_variant((%s).metadata || (%s).value)", x, x);
+        return !is_plain_variant(g, n)
+                   ? misfit(g, f)
+                   : SQL("variant_bytes_to_variant((%s).metadata || (%s).value)", x, x);
     case EI_FIELD_DATE:
     case EI_FIELD_TIMESTAMP:
     case EI_FIELD_TIMESTAMPTZ:
