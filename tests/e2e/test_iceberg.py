@@ -84,21 +84,23 @@ def test_evolution():
 def test_equality_deletes_and_files_without_ids():
     import pyarrow.parquet
     from pyiceberg import manifest, typedef
-    sql("CREATE TABLE upserted (id BIGINT, key STRING) USING iceberg")
+    sql("CREATE TABLE upserted (id BIGINT, key STRUCT<a: STRING, b: INT>) USING iceberg")
     table = load("upserted")
     data, keys = table.location() + "/imported.parquet", table.location() + "/keys.parquet"
-    pyarrow.parquet.write_table(pyarrow.table({"key": ["a", "b", None], "id": [1, 2, 3]}), data)
+    pyarrow.parquet.write_table(pyarrow.table({"key": [{"a": "a"}, {"a": "b"}, None], "id": [1, 2, 3]}), data)
     table.add_files([data])
-    pyarrow.parquet.write_table(pyarrow.table({"key": ["a", None]}, table.schema().select("key").as_arrow()), keys)
+    key_schema = table.schema().select("key.a").as_arrow()
+    pyarrow.parquet.write_table(pyarrow.table({"key": [{"a": "a"}, None]}, key_schema), keys)
     deletes = manifest.DataFile.from_args(
-        content=manifest.DataFileContent.EQUALITY_DELETES, file_path=keys, file_format="PARQUET", equality_ids=[2],
+        content=manifest.DataFileContent.EQUALITY_DELETES, file_path=keys, file_format="PARQUET", equality_ids=[3],
         partition=typedef.Record(), record_count=2, file_size_in_bytes=os.path.getsize(keys))
     deletes.spec_id = 0
     with mock.patch.object(manifest.ManifestWriterV2, "content", lambda _: manifest.ManifestContent.DELETES), \
             table.transaction() as transaction, transaction.update_snapshot().fast_append() as snapshot:
         snapshot.append_data_file(deletes)
-    sql("INSERT INTO upserted VALUES (4, 'a')", "ALTER TABLE upserted RENAME COLUMN key TO name")
-    assert sql("SELECT * FROM upserted") == [(2, "b"), (4, "a")] and sql("SELECT count(*) FROM upserted") == [(2,)]
+    sql("INSERT INTO upserted VALUES (4, struct('a', 0))", "ALTER TABLE upserted RENAME COLUMN key TO name")
+    assert sql("SELECT id, name.a FROM upserted") == [(2, "b"), (4, "a")]
+    assert sql("ALTER TABLE upserted DROP COLUMN name.a", "SELECT count(*) FROM upserted") == [(2,)]
     assert sql("ALTER TABLE upserted DROP COLUMN name", "SELECT * FROM upserted") == [(2,), (4,)]
     done = sql("CALL system.rewrite_data_files('upserted', options => map('rewrite-all', 'true'))")[0]
     assert (done[0], done[1], done[4]) == (2, 1, 1) and ids("upserted") == [2, 4]

@@ -48,6 +48,27 @@ static void bounds_outlive_a_wider_type(void **state) {
         -86400000000);
 }
 
+static void rows_in_stray_partitions_are_not_skipped(void **state) {
+    static const struct {
+        enum ei_field_type type;
+        enum ei_transform transform;
+        int64_t value, partition;
+        enum ei_match match;
+    } CASES[] = {{EI_FIELD_TIMESTAMP, EI_TRANSFORM_DAY, -1, 0, EI_MATCH_SOME},
+                 {EI_FIELD_TIMESTAMP, EI_TRANSFORM_DAY, 1, 1, EI_MATCH_NONE},
+                 {EI_FIELD_LONG, EI_TRANSFORM_TRUNCATE, INT32_MIN, INT32_MAX - 1, EI_MATCH_SOME}};
+    for (size_t i = 0; i < EI_ARRAY_LEN(CASES); i++) {
+        const struct ei_field field = {"x", CASES[i].type, 1};
+        struct ei_partition_field by = {"p", 1, CASES[i].transform, 10};
+        const struct ei_value v = ei_value_integer(CASES[i].value),
+                              partition = ei_value_integer(CASES[i].partition);
+        const struct ei_predicate equal = {EI_PREDICATE_IN, &field, &v, .count = 1};
+        const struct ei_row_summary rows = {1, .spec = &(struct ei_partition_spec){&by, 1},
+                                            .partition = &partition};
+        assert_int_equal(ei_predicate_match(&equal, &rows), CASES[i].match);
+    }
+}
+
 /* After a failure, *m is as it was. */
 static enum ei_code apply(struct ei_iceberg_metadata *m, json_object *request) {
     struct ei_iceberg_metadata next;
@@ -159,6 +180,7 @@ static void manifests_are_split_merged_and_skipped(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_short_upper_bound_is_rounded_up),
                                        cmocka_unit_test(bounds_outlive_a_wider_type),
+                                       cmocka_unit_test(rows_in_stray_partitions_are_not_skipped),
                                        cmocka_unit_test(updates_keep_the_history_true),
                                        cmocka_unit_test(manifests_are_split_merged_and_skipped)};
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

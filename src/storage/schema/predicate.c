@@ -72,8 +72,22 @@ static enum ei_match match_prefix(const struct ei_predicate *p, struct range r) 
                        at_most(r.upper, prefix));
 }
 
+/* Iceberg before 0.11 put times before 1970 into the next partition. The lowest integers wrap
+ * around when they are truncated, also in a column that was widened since. */
+static struct range with_strays(struct range r) {
+    if (r.lower.kind != EI_VALUE_INTEGER || r.upper.kind != EI_VALUE_INTEGER)
+        return r;
+    int64_t max = r.lower.integer <= INT32_MAX ? INT32_MAX : INT64_MAX;
+    if (r.by->transform >= EI_TRANSFORM_YEAR && r.lower.integer <= 0 && r.lower.integer > INT32_MIN)
+        r.lower.integer--;
+    if (r.by->transform == EI_TRANSFORM_TRUNCATE && r.upper.integer > max - r.by->parameter)
+        r.lower = EI_NULL_VALUE;
+    return r;
+}
+
 /* For values in the range, none of which is NULL. */
-static enum ei_match match_range(const struct ei_predicate *p, const struct range *r) {
+static enum ei_match match_range(const struct ei_predicate *p, const struct range *stored) {
+    const struct range wide = with_strays(*stored), *r = &wide;
     switch (p->op) {
     case EI_PREDICATE_IS_NULL:
         return EI_MATCH_NONE;

@@ -65,6 +65,14 @@ static int check_names(const struct ei_iceberg_table *t, const struct ei_field *
     return rc;
 }
 
+static bool has_lost_field(const struct ei_field *old, const struct ei_field *schema,
+                           const struct ei_field *dropped) {
+    for (size_t i = 0; old->type == EI_FIELD_STRUCT && i < old->children.count; i++)
+        if (has_lost_field(&old->children.items[i], schema, dropped))
+            return true;
+    return ei_schema_find(schema, old->id) == NULL && ei_schema_find(dropped, old->id) == NULL;
+}
+
 static int map_columns(struct ei_table_snapshot *s, const struct ei_iceberg_table *t,
                        struct ei_error *e) {
     const struct ei_iceberg_metadata *m = &t->metadata;
@@ -77,8 +85,7 @@ static int map_columns(struct ei_table_snapshot *s, const struct ei_iceberg_tabl
     for (size_t i = m->schemas.count; i-- > 0;) {
         struct ei_field_list old = m->schemas.items[i].root.children;
         for (size_t k = 0; &m->schemas.items[i].root != t->schema && k < old.count; k++)
-            if (ei_schema_find(t->schema, old.items[k].id) == NULL &&
-                ei_schema_find(&dropped, old.items[k].id) == NULL)
+            if (has_lost_field(&old.items[k], t->schema, &dropped))
                 EI_LIST_ADD(&s->memory, &dropped.children,
                             ei_field_copy(&s->memory, &old.items[k]));
     }
