@@ -23,7 +23,7 @@ os.environ.update(
     AWS_EC2_METADATA_DISABLED="true",
     AWS_ACCESS_KEY_ID="cluster",
     AWS_SECRET_ACCESS_KEY="cluster-secret",
-    AWS_ENDPOINT_URL="http://127.0.0.1:9",  # only a catalog knows where its store is
+    AWS_ENDPOINT_URL=other_stores.OtherStores().environment["AWS_ENDPOINT_URL"],  # it refuses these keys
     AWS_DEFAULT_REGION="us-east-1",
 )
 CLUSTER = None
@@ -46,7 +46,9 @@ def share_with_deltalake(s):
     import deltalake
 
     location = s.detail("orders", "Location")
-    deltalake.write_deltalake(location, deltalake.DeltaTable(location).to_pyarrow_table(), mode="append")
+    deltalake.write_deltalake(
+        location, deltalake.DeltaTable(location).to_pyarrow_table(engine="datafusion"), mode="append"
+    )
     s.gives("SELECT id FROM orders", 1, 1, 3, 3)
     s.run("DROP TABLE orders")
 

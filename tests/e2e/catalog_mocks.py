@@ -1,15 +1,21 @@
 """Small catalog servers for tests without a JVM, and a proxy that loses answers."""
 
+import base64
 import contextlib
+import hashlib
+import hmac
 import http.server
 import json
 import pathlib
+import re
 import select
 import socket
 import socketserver
 import threading
 import urllib.parse
 import uuid
+
+AWS_SECRET = "only-for-catalogs"
 
 
 class Relay(socketserver.BaseRequestHandler):
@@ -74,6 +80,26 @@ class JsonServer(http.server.HTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
 
+def is_signed(request, service):
+    """With SigV4 and AWS_SECRET."""
+    given = re.match(
+        r".*Credential=\w+/([^,]+),SignedHeaders=([^,]+),Signature=(\w+)", request.headers["Authorization"]
+    )
+    if not given or given[1].split("/")[2] != service:
+        return False
+    path, _, query = request.path.partition("?")
+    headers = [f"{name}:{request.headers[name]}" for name in sorted(given[2].split(";"))]
+    lines = [request.command, urllib.parse.quote(path), "&".join(sorted(query.split("&"))), *headers, "", given[2]]
+    digest = hashlib.sha256("\n".join([*lines, hashlib.sha256(request.body.encode()).hexdigest()]).encode()).hexdigest()
+    key = f"AWS4{AWS_SECRET}".encode()
+    for step in [
+        *given[1].split("/"),
+        "\n".join(["AWS4-HMAC-SHA256", request.headers["x-amz-date"], given[1], digest]),
+    ]:
+        key = hmac.digest(key, step.encode(), "sha256")
+    return key.hex() == given[3]
+
+
 def page(member, items, token, token_member):
     """One item at a time."""
     at = int(token or 0)
@@ -108,7 +134,8 @@ class RestCatalog(JsonServer):
             if f"{form['client_id']}:{form['client_secret']}" != self.CREDENTIAL:
                 return 401, {"error": "invalid_client", "error_description": f"{form['client_secret']} is wrong"}
             return 200, {"access_token": self.token, "expires_in": 600}
-        if request.headers["Authorization"] != f"Bearer {self.token}":
+        accepted = f"Bearer {self.token}", "Basic " + base64.b64encode(self.CREDENTIAL.encode()).decode()
+        if request.headers["Authorization"] not in accepted and not is_signed(request, "execute-api"):
             return 401, {"error": {"message": "the token has expired"}}
         if path == ["config"]:
             return 200, {"defaults": {}, "overrides": {"prefix": "tenant"}}
@@ -181,7 +208,7 @@ class Glue(JsonServer):
 
     def answer(self, request):
         operation, body = request.headers["X-Amz-Target"].removeprefix("AWSGlue."), json.loads(request.body)
-        assert "/glue/aws4_request" in request.headers["Authorization"]
+        assert is_signed(request, "glue")
         try:
             reply = (self.of_partitions if "Partition" in operation else self.of_records)(operation, body) or {}
         except KeyError:

@@ -8,14 +8,14 @@ import catalog_checks as checks
 import other_stores
 import spark_session
 from catalog_checks import ICEBERG, Session, catalog
-from catalog_mocks import Glue, LossyProxy, RestCatalog
-from harness import sample, temporary
+from catalog_mocks import AWS_SECRET, Glue, LossyProxy, RestCatalog
+from harness import full_only, sample, temporary
 
 spark_session.enter_client_python()
 CLUSTER = None
 STORE = other_stores.OtherStores()
-# The cluster's own keys are wrong, so only those of a catalog reach the store.
-os.environ.update(STORE.environment, AWS_SECRET_ACCESS_KEY="wrong", EIDER_REMOTE_RETRY_MS="200")
+# The cluster's own keys do not open the store, so only those of a catalog do.
+os.environ.update(STORE.environment, AWS_SECRET_ACCESS_KEY=AWS_SECRET, EIDER_REMOTE_RETRY_MS="200")
 
 
 def rows(sql):
@@ -57,6 +57,18 @@ def test_rest():
     assert "4711" not in str(s.rows("SET"))
     s.spark.conf.set("spark.sql.catalog.lake.credential", "etl:mistyped")
     assert "mistyped" not in s.refuses("SELECT * FROM orders", "OAuth")
+
+
+def test_authentication():
+    server = RestCatalog(temporary())
+    server.databases = {("a",): {}, ("a", "b c"): {}, ("a", "b c", "d"): {}}
+    user, password = server.CREDENTIAL.split(":")
+    basic = {"rest.auth.type": "basic", "rest.auth.basic.username": user, "rest.auth.basic.password": password}
+    for options in ({"token": server.token}, {"rest.sigv4-enabled": "true", "rest-page-size": "1"}, basic):
+        s = Session(catalog("c", ICEBERG, {"type": "rest", "uri": f"http://127.0.0.1:{server.server_port}"}))
+        for name, value in options.items():  # the next test looks for these secrets in the cluster's files
+            s.rows(f"SET `spark.sql.catalog.c.{name}`={value}")
+        s.gives("SHOW NAMESPACES IN c.a.`b c`", "a.b c.d")
 
 
 def test_connection_with_vended_credentials():
@@ -217,6 +229,19 @@ def test_own_catalog_follows_other_engines():
     s.gives(f"SELECT id FROM delta.`{home}`", 1, 2)
     s.gives(f"SELECT id FROM delta.`{s.detail('placed.t', 'Location')}`", 5)
     assert s.detail("placed.t", "Location").startswith(home + "/placed/")
+
+
+@full_only
+def test_registering_iceberg_tables():
+    s, home = glue_session(Glue().server_port), temporary()
+    CLUSTER.sql(f"CREATE TABLE first USING iceberg LOCATION '{home}' AS SELECT 1 AS id")
+    CLUSTER.sql(f"CREATE TABLE second USING iceberg LOCATION '{home}'")
+    CLUSTER.sql("INSERT INTO second VALUES (2)")
+    s.refuses(f"CREATE TABLE t USING iceberg LOCATION '{home}'", "metadata file")
+    s.run(f"CALL spark_catalog.system.register_table('one.t', '{home}/metadata/v2.metadata.json')")
+    s.run(f"CREATE TABLE u USING iceberg LOCATION '{home}/metadata/v1.metadata.json'", "INSERT INTO u VALUES (5)")
+    s.gives("SELECT * FROM t UNION ALL SELECT * FROM u", 1, 2, 1, 5)
+    assert rows("FROM first ORDER BY id") == [[1], [2]]
 
 
 def test_refusals():

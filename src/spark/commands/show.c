@@ -6,6 +6,7 @@
 #include "foundation/base/mem.h"
 #include "spark/functions/catalog.h"
 #include "spark/commands/metastore.h"
+#include "sql/catalog/settings.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -109,6 +110,9 @@ int ei_list_catalogs(struct ei_compiler *c, const char *pattern, struct ei_objec
     if (ei_list_objects(c, EI_CATALOG_CONNECTIONS, &(struct ei_object){.database = "", .name = ""},
                         out) != 0)
         return -1;
+    for (size_t i = out->count; i-- > 0;)
+        if (strncmp(out->items[i].comment, "kafka:", strlen("kafka:")) == 0) /* it has no tables */
+            out->items[i] = out->items[--out->count];
     for (size_t i = 0; settings != NULL && i < settings->count; i++) {
         const char *key = settings->entries[i].name;
         if (strncmp(key, PREFIX, strlen(PREFIX)) == 0 && strchr(key + strlen(PREFIX), '.') == NULL)
@@ -228,9 +232,10 @@ const char *ei_property_value(const struct ei_compiler *c, const struct ei_optio
     static const char REDACTED[] = "*********(redacted)";
     static const char *const PATTERNS[] = {"spark.redaction.regex",
                                            "spark.sql.redaction.options.regex"};
-    static const char *const SECRETS[] = {"secret",     "password",   "token",
-                                          "access.key", "accesskey",  "url",
-                                          "credential", "access-key", "authorization"};
+    static const char *const SECRETS[] = {"secret",     "password",  "token",
+                                          "access.key", "accesskey", "url"};
+    if (ei_catalog_setting_is_secret(property->key))
+        return REDACTED;
     for (size_t i = 0; i < sizeof SECRETS / sizeof SECRETS[0]; i++)
         if (strcasestr(property->key, SECRETS[i]) != NULL)
             return REDACTED;

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define LOOKUPS_MAX 3 /* of a commit whose answer another catalog has lost */
+#define LOOKUPS_MAX 6 /* of a commit whose answer another catalog has lost */
 
 /* ---- planning ---- */
 

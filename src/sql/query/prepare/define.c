@@ -104,7 +104,8 @@ static bool has_declared_columns(const struct ei_table_definition *found,
         const struct ei_table_column *c = &d->columns.items[i],
                                      *same = ei_definition_column(found, c->name);
         if (same == NULL || (c->spark_type != NULL && strcasecmp(c->type, same->type) != 0) ||
-            ei_catalog_key_index(d, c) != ei_catalog_key_index(found, c))
+            (c->not_null && !same->not_null) ||
+            (d->spark.declared && ei_catalog_key_index(d, c) != ei_catalog_key_index(found, c)))
             return false;
     }
     return d->columns.count == 0 || d->columns.count == found->columns.count;
@@ -143,12 +144,13 @@ static int register_table(const struct ei_prepare_input *in, const struct ei_sta
                 "the table at %s has another value for the property %s: change it with ALTER TABLE",
                 d->location, p->key);
     }
-    if (ei_file_ends_with(found->source,
-                          ".json")) { /* from now on the catalog names the current one */
+    if (ei_file_ends_with(found->source, ".json")) { /* the catalog takes over the commits */
         if (ei_managed_open(in, found, &snapshot, e) != 0)
             return -1;
         found->location = ei_arena_strdup(in->arena, snapshot.directory);
         ei_table_snapshot_release(&snapshot);
+        if (ei_user_storage(in, found->location, EI_MAY_READ, &(struct ei_storage){0}, e) != 0)
+            return -1;
     } else if (d->source[0] == '\0') {
         return ei_fail(e, EI_EXISTS,
                        "there is a table at %s already: to register it, give its current metadata "
