@@ -192,7 +192,8 @@ def test_spark_shares_the_metastore():
     def create(owner):
         return [
             *(
-                f"CREATE TABLE {name} (Id INT, s STRING, a ARRAY<DECIMAL(3,1)>, t TIMESTAMP, k STRING) {how} PARTITIONED BY (k)"
+                f"CREATE TABLE {name} (Id INT, s STRING, a ARRAY<DECIMAL(3,1)>, t TIMESTAMP, k STRING) {how} "
+                "PARTITIONED BY (k)"
                 for name, how in zip(names(owner), STORAGE)
             ),
             f"CREATE VIEW {owner} (n) AS SELECT id + 1 FROM {owner}0",
@@ -225,7 +226,7 @@ def test_spark_shares_the_metastore():
             env={"PATH": os.environ["PATH"], "TZ": "UTC", "SPARK_LOCAL_IP": "127.0.0.1"},
         )
         assert done.returncode == 0, done.stderr[-6000:]
-        wanted = json.loads(done.stdout.splitlines()[-1])[-len(read("ours")) :]
+        wanted = json.loads(done.stdout.splitlines()[-1])[-len(read("ours")):]
         s.run(*fill("theirs"))
         for sql, rows in zip(read("ours") + read("theirs"), wanted * 2):
             got = sorted(str(row) for row in s.spark.sql(sql).collect())

@@ -1,4 +1,4 @@
-"""What every external catalog must do. The short tests run these against mocks, and tests/clients against real servers."""
+"""What every external catalog must do. These run against mocks, and in tests/clients against real servers."""
 
 import concurrent.futures
 import glob
@@ -112,7 +112,8 @@ def check_partitions(s):
     s.gives("SELECT * FROM sales")
     home, elsewhere = s.detail("sales", "Location"), temporary()
     s.run(
-        f"ALTER TABLE sales ADD PARTITION (day = 'own', hour = 1) LOCATION '{elsewhere}' PARTITION (day = 'e', hour = 1)",
+        f"ALTER TABLE sales ADD PARTITION (day = 'own', hour = 1) LOCATION '{elsewhere}' "
+        "PARTITION (day = 'e', hour = 1)",
         "INSERT INTO sales VALUES (1, 'a/b', 1), (2, NULL, 2), (3, 'own', 1), (4, 'c', 1), (5, 'c', 2)",
     )
     s.refuses("ALTER TABLE sales ADD PARTITION (day = 'c', hour = 1)", "exists already")

@@ -103,7 +103,7 @@ def is_signed(request, service):
 def page(member, items, token, token_member):
     """One item at a time."""
     at = int(token or 0)
-    return {member: items[at : at + 1], **({token_member: str(at + 1)} if at + 1 < len(items) else {})}
+    return {member: items[at:at + 1], **({token_member: str(at + 1)} if at + 1 < len(items) else {})}
 
 
 class RestCatalog(JsonServer):

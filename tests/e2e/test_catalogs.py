@@ -13,6 +13,7 @@ from harness import full_only, sample, temporary
 
 spark_session.enter_client_python()
 CLUSTER = None
+GLUE_CLIENT = "com.amazonaws.glue.catalog.metastore.AWSGlueDataCatalogHiveClientFactory"
 STORE = other_stores.OtherStores()
 # The cluster's own keys do not open the store, so only those of a catalog do.
 os.environ.update(STORE.environment, AWS_SECRET_ACCESS_KEY=AWS_SECRET, EIDER_REMOTE_RETRY_MS="200")
@@ -111,7 +112,8 @@ def test_connection_with_vended_credentials():
     ):
         refuses(statement, "GRANT", ann)
     refuses(
-        f"CREATE CONNECTION own 'glue://us-east-1?glue.endpoint=http://127.0.0.1:{server.server_port}'; SHOW DATABASES IN own",
+        f"CREATE CONNECTION own 'glue://us-east-1?glue.endpoint=http://127.0.0.1:{server.server_port}'; "
+        "SHOW DATABASES IN own",
         "glue.access-key-id",
         ann,
     )
@@ -155,7 +157,7 @@ def test_hadoop():
 def glue_session(port):
     s = Session(
         {
-            "spark.hadoop.hive.metastore.client.factory.class": "com.amazonaws.glue.catalog.metastore.AWSGlueDataCatalogHiveClientFactory",
+            "spark.hadoop.hive.metastore.client.factory.class": GLUE_CLIENT,
             "spark.hadoop.aws.glue.endpoint": f"http://127.0.0.1:{port}",
             "spark.sql.warehouse.dir": temporary(),
         }

@@ -432,8 +432,8 @@ void ei_hive_table_update(struct ei_arena *a, const struct ei_table_definition *
         put_iceberg(a, d, parameters);
         return;
     }
-    put_spark_schema(a, is(d->format, "delta") ? (struct ei_table_columns){0} : d->columns,
-                     parameters);
+    const struct ei_table_columns none = {0};
+    put_spark_schema(a, is(d->format, "delta") ? none : d->columns, parameters);
     for (size_t i = 0; i < old.count; i++)
         if (!is_internal(old.items[i].key))
             ei_doc_put(parameters, old.items[i].key, NULL);

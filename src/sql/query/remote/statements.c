@@ -268,7 +268,7 @@ static int create_connection(const struct ei_prepare_input *in, struct ei_binder
     out->change.if_not_exists = s->if_not_exists;
     if (s->name[strspn(s->name, NAME_CHARACTERS)] != '\0')
         return ei_fail(e, EI_INVALID, "a connection needs a name of letters, digits and _");
-    const struct ei_table_definition *database;
+    const struct ei_table_definition *database = NULL;
     if (ei_catalog_get(in, EI_CATALOG_DATABASES, (struct ei_table_name){.database = s->name},
                        &database, e) != 0)
         return -1;
