@@ -165,11 +165,13 @@ def test_delta_versions_changes_and_streams():
     when = [
         row[0] for row in SPARK.sql(f"DESCRIBE HISTORY {t}").sort("version").selectExpr("string(timestamp)").collect()
     ]
+    # In this form Spark applies the offset between the session's zone and the JVM's twice.
+    ours = answer(spark_session.connect(**SETTINGS), f"SELECT * FROM {t} TIMESTAMP AS OF '{when[2]}'")
+    assert ours[0] and ours == answer(SPARK, f"SELECT * FROM {t} VERSION AS OF 2"), ours
     compare(
         load("delta", path, versionAsOf=2),
         load("delta", path + "@v1"),
         load("delta", path, timestampAsOf=when[3]),
-        f"SELECT * FROM {t} TIMESTAMP AS OF '{when[2]}'",
         load("delta", path, readChangeFeed=True, startingVersion=0),
         f"SELECT * FROM table_changes('{t}', 2, 3)",
         f"SELECT id, _change_type FROM table_changes_by_path('{path}', '{when[3]}', '{when[4]}') WHERE p = 1",
