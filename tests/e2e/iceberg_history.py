@@ -5,6 +5,7 @@ import http.client
 import http.server
 import os
 import random
+import re
 import ssl
 import threading
 
@@ -212,7 +213,8 @@ class History:
 
     def repartition(self, engine):
         field = self.random.choice(TRANSFORMS)
-        if len(self.fields) == 2 or any(old == field or "ts" in old for old in self.fields):
+        columns = {re.findall(r"\w+", term)[-1] for term in (*self.fields, field)}
+        if len(self.fields) in (2, len(columns)):  # pyiceberg writes no spec with two fields of one column
             engine.sql(self, f"ALTER TABLE $t DROP PARTITION FIELD {self.fields.pop(0)}")
         else:
             engine.sql(self, f"ALTER TABLE $t ADD PARTITION FIELD {field}")
