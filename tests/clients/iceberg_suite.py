@@ -37,7 +37,7 @@ def servers():
     import boto3
     os.environ.update(S3, PYICEBERG_CATALOG__LOCAL__HIVE__HIVE2_COMPATIBLE="true")
     with catalog_servers.minio("admin", "password", 9000), catalog_servers.hive(2, temporary(), 9083), \
-            catalog_servers.rest("s3://warehouse/rest", REST, 8181):
+            catalog_servers.rest("s3://warehouse", REST, 8181):
         boto3.client("s3").create_bucket(Bucket="warehouse")
         yield
 

@@ -28,7 +28,8 @@ def text(*path):
 
 def ask(person, method, path, body=None, gateway=False):
     status, answer = CLUSTER.rest(method, path, body, gateway=gateway, token=TOKENS[person])
-    return status, answer["error"]["message"] if isinstance(answer, dict) and "error" in answer else answer
+    error = answer.get("error") if isinstance(answer, dict) else None  # a string in OAuth
+    return status, error["message"] if isinstance(error, dict) else answer
 
 
 def cli(person, *arguments, stdin=""):
