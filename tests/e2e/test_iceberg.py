@@ -145,6 +145,7 @@ def test_branches_tags_and_rollbacks():
     assert sql(f"CALL system.expire_snapshots('forked', {LATER})") == [(0,) * 6]
     sql("ALTER TABLE forked DROP BRANCH audit", f"CALL system.expire_snapshots('forked', {LATER})")
     assert len(glob.glob(load("forked").location() + "/data/*")) == 1 and ids("forked") == [1]
+    refused("CALL system.snapshot('spark_catalog.db.old', 'new')", "procedure snapshot")
     refused("CALL system.cherrypick_snapshot('forked', 1)", "cherrypick_snapshot is not supported")
     refused("CALL system.expire_snapshots('forked', retain_last => 'few')", "retain_last")
 

@@ -98,6 +98,8 @@ def check_error(where, status, answer):
     assert answer.startswith(('{"error":', '{"kind":"Status"')), (where, status, answer[:300])
     document = json.loads(answer)
     document.setdefault("error", {"code": document.get("reason"), "message": document.get("message")})  # a Status
+    if "error_description" in document:  # OAuth
+        document["error"] = {"code": document["error"], "message": document["error_description"]}
     message = document["error"]["message"]
     assert document["error"]["code"] and message and "\n" not in message and len(message) < 600, (where, answer)
     assert not re.search(r"0x[0-9a-f]{6}|\.c:\d|assert", message), (where, message)
@@ -133,6 +135,9 @@ def test_every_token_at_every_route():
                                               token if token is None else token.encode().decode("latin-1"))
                 if route.pattern in HERE:  # this machine needs no token for them
                     assert status == 200, (route, token, status)
+                    continue
+                if route.path.endswith("/oauth/tokens"):  # it needs a grant in the body
+                    assert (status, json.loads(answer)["error"]) == (400, "unsupported_grant_type"), (token, answer)
                     continue
                 if route.access == 0:  # who joins shows a token of another kind, in the body
                     assert status == 401 if route.path in SIGNED else status in (200, 404), (route, token, status)

@@ -50,6 +50,9 @@ void ei_parse_system(struct ei_parser *p, struct ei_spark_command *out) {
     }
     out->kind = EI_COMMAND_CALL;
     out->key = name.items[name.count - 1];
+    /* A format refuses the others, but these two have no Iceberg table yet. */
+    if (strcasecmp(out->key, "snapshot") == 0 || strcasecmp(out->key, "migrate") == 0)
+        ei_parser_refuse(p, ei_format(p->c, "The procedure %s", out->key));
     ei_expect(p, "(");
     for (size_t place = 0; !p->failed && !ei_accept(p, ")"); place++) {
         if (place > 0)
