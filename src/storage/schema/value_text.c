@@ -201,9 +201,9 @@ static void put_real(double x, bool narrow, struct ei_buf *out) {
         ei_buf_puts(out, isnan(x) ? "NaN" : x < 0 ? "-Infinity" : "Infinity");
         return;
     }
-    for (int digits = narrow ? 6 : 15;; digits++) {
+    for (int digits = narrow ? 6 : 15; digits <= 17; digits++) {
         (void)snprintf(text, sizeof text, "%.*g", digits, x);
-        if (digits == 17 || (narrow ? (double)strtof(text, NULL) : strtod(text, NULL)) == x)
+        if ((narrow ? (double)strtof(text, NULL) : strtod(text, NULL)) == x)
             break;
     }
     ei_buf_printf(out, "%s%s", text, strpbrk(text, ".e") == NULL ? ".0" : "");
