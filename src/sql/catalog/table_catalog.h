@@ -8,10 +8,9 @@
 #include "foundation/base/error.h"
 #include "sql/statement/definition.h"
 
-#define EI_SESSION_CATALOG "spark_catalog" /* attached only if Spark's settings name a metastore   \
-                                            */
-/* Has the Iceberg tables of a SparkSessionCatalog, whose other tables stay in the session catalog.
- */
+/* Attached only if Spark's settings name a metastore. */
+#define EI_SESSION_CATALOG "spark_catalog"
+/* Holds the Iceberg tables of a SparkSessionCatalog; its other tables stay in the one above. */
 #define EI_SESSION_ICEBERG "spark_catalog_iceberg"
 
 /* Each has its own names. Views are among the tables; a database is named by `database` alone. Only
