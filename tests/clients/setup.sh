@@ -50,6 +50,7 @@ fi
     mvn -q -B -f "$here/lakehouse/pom.xml" dependency:copy-dependencies -DincludeScope=runtime \
         -DoutputDirectory="$build/lakehouse" >/dev/null 2>&1 ||
     echo "clients: Spark's libraries for Delta Lake and Iceberg cannot be installed: they need Maven" >&2
+"$here/catalogs/setup.sh"
 [ -d "$build/connectorx" ] || "$build/python/bin/python" -m pip -q install --no-deps --target "$build/connectorx" connectorx==0.4.6 ||
     echo "clients: connectorx, for bench/databases.py, cannot be installed" >&2
 [ -x "$build/mysql/bin/mysqld" ] || micromamba create -y -q -p "$build/mysql" -c conda-forge mysql-server >/dev/null 2>&1 ||
