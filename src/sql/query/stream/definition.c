@@ -76,23 +76,29 @@ static int read_option(const char *name, const char *value, struct definition *d
     return 0;
 }
 
-static int read_definition(struct ei_arena *a, const char *p, struct definition *d,
-                           struct ei_error *e) {
-    struct ei_statement s;
-    *d = (struct definition){.name = "", .spec.interval_ms = INTERVAL_MS};
-    if (ei_statement_parse(a, p, &s, e) != 0)
-        return -1;
-    if (s.kind != EI_STATEMENT_CREATE_STREAM)
-        return ei_fail(e, EI_CORRUPT, "the definition of the stream is no CREATE STREAM");
-    d->if_not_exists = s.if_not_exists;
-    d->name = s.name;
-    d->spec.statement = s.stream.write;
-    if (s.stream.write->or_replace)
+static int define(const struct ei_statement *s, struct definition *d, struct ei_error *e) {
+    *d = (struct definition){.name = s->name,
+                             .if_not_exists = s->if_not_exists,
+                             .spec = {.statement = s->stream.write, .interval_ms = INTERVAL_MS}};
+    if (s->stream.write->or_replace)
         d->spec.mode = EI_STREAM_COMPLETE;
-    for (size_t i = 0; i < s.stream.options.count; i++)
-        if (read_option(s.stream.options.items[i].key, s.stream.options.items[i].value, d, e) != 0)
+    const struct ei_options *options = &s->stream.options;
+    for (size_t i = 0; i < options->count; i++)
+        if (read_option(options->items[i].key, options->items[i].value, d, e) != 0)
             return -1;
     return 0;
+}
+
+/* From the user's text, which the masters store as they store a view's. */
+static int read_definition(struct ei_arena *a, const char *sql, struct definition *d,
+                           struct ei_error *e) {
+    struct ei_statement s;
+    if (ei_statement_parse(a, sql, &s, e) != 0)
+        return -1;
+    if (s.kind == EI_STATEMENT_CREATE_STREAM)
+        return define(&s, d, e);
+    (void)ei_fail(e, EI_CORRUPT, "the definition of the stream is no CREATE STREAM");
+    return -1;
 }
 
 static size_t read_settings(struct ei_arena *a, const char *lines,
@@ -150,12 +156,12 @@ void ei_streaming_remove_defined(const struct ei_query_host *h,
 
 /* ---- statements ---- */
 
-static int create(const struct ei_prepare_input *in, struct ei_arena *a, const char *sql,
+static int create(const struct ei_prepare_input *in, const struct ei_statement *statement,
                   Eider__V1__ChangeStream *m, struct ei_error *e) {
     Eider__V1__StreamDefinition *s = m->stream;
     struct ei_buf settings = {0};
     struct definition d;
-    if (read_definition(a, sql, &d, e) != 0)
+    if (define(statement, &d, e) != 0)
         return -1;
     if (strspn(d.name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") !=
         strlen(d.name))
@@ -169,7 +175,7 @@ static int create(const struct ei_prepare_input *in, struct ei_arena *a, const c
     m->verb = ei_strdup("create");
     m->if_possible = d.if_not_exists;
     s->name = ei_strdup(d.name);
-    s->sql = ei_strdup(sql);
+    s->sql = ei_strdup(statement->text);
     s->directory = ei_strdup(in->directory);
     s->user = ei_strdup(in->user);
     s->access = in->who.access;
@@ -206,7 +212,7 @@ int ei_stream_statement(const struct ei_prepare_input *in, const struct ei_state
     m->stream = ei_malloc(sizeof *m->stream);
     eider__v1__stream_definition__init(m->stream);
     if (s->kind == EI_STATEMENT_CREATE_STREAM)
-        return create(in, in->arena, s->text, m, e);
+        return create(in, s, m, e);
     if (s->kind == EI_STATEMENT_SHOW_STREAMS)
         m->verb = ei_strdup("list");
     else
