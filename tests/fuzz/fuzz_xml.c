@@ -17,8 +17,8 @@ static const char *const OPTIONS[] = {
     "format=xml&rowTag=r",
     "format=xml&fromSql=true&mode=PERMISSIVE",
     "format=xml&rowTag=r&ignoreNamespace=true&attributePrefix=&prefersDecimal=true&mode=FAILFAST",
-    "format=xml&rowTag=r&encoding=latin1&excludeAttribute=true&ignoreSurroundingSpaces=false"
-    "&nullValue=x&mode=DROPMALFORMED",
+    ("format=xml&rowTag=r&encoding=latin1&excludeAttribute=true&ignoreSurroundingSpaces=false"
+     "&nullValue=x&mode=DROPMALFORMED"),
 };
 
 static void read_all(struct ei_file_reader *r, struct ei_chars text, size_t piece) {

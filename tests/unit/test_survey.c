@@ -1,10 +1,10 @@
 /* Large text is described from a sample and by tasks (source/survey.h). Whichever way it takes, the
  * columns, rows and errors are those of a table that is described in one piece. */
-#include "facts_env.h"
-
 #include "sql/duck/rows.h"
 #include "storage/source/survey.h"
 #include "foundation/wire/input.h"
+
+#include "facts_env.h" /* last: it has variables with short names */
 
 #define ROWS 24000 /* more than the sample has */
 #define SPLIT_BYTES 60000
