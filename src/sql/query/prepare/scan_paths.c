@@ -74,12 +74,7 @@ const char *ei_scan_locate(void *paths, const char *path, int64_t bytes, struct 
     const struct ei_table_snapshot *s = p->snapshot;
     bool inside =
         ei_path_is_below(path, s->directory) && !ei_path_has_dots(path + strlen(s->directory));
-    if (ei_file_ends_with(path, ".orc") || ei_file_ends_with(path, ".avro"))
-        (void)ei_fail(e, EI_UNSUPPORTED,
-                      "only Parquet data files can be read, not %s: rewrite the table's files "
-                      "as Parquet",
-                      path);
-    else if (path[0] == '/' && !ei_is_shelved(path))
+    if (path[0] == '/' && !ei_is_shelved(path))
         return check_local(p, path, inside, e) == 0 ? path : NULL;
     else if (!ei_is_far(path) || p->in->host->shelf == NULL)
         (void)ei_fail(e, EI_UNSUPPORTED, "its file %s is on a file system that Eider cannot read",

@@ -11,6 +11,7 @@ struct state {
     struct ei_arena arena;
     struct ei_data_scan scan;
     struct ei_field_list wanted;
+    struct ei_data_readers readers;
 };
 
 static void explain(const struct ei_duck_table *t, struct ei_error *e) {
@@ -23,6 +24,8 @@ static int open_files(struct ei_duck_table *t, struct ei_error *e) {
     struct ei_data_scan *s = &state->scan;
     struct ei_field_list wanted = {0};
     *s = ei_data_scan_decode(&state->arena, t->in, t->split);
+    s->readers = &state->readers;
+    s->readers->c = t->c;
     if (ei_data_apply_deletes(t->c, s, e) != 0)
         return -1;
     for (size_t i = 0; s->handle == 0 && i < s->count; i++)
@@ -55,6 +58,7 @@ static void close_files(struct ei_duck_table *t) {
         return;
     if (state->scan.handle != 0)
         ei_handle_remove(state->scan.handle);
+    ei_data_readers_release(&state->readers);
     ei_arena_release(&state->arena);
     free(state);
 }

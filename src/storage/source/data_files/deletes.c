@@ -191,7 +191,8 @@ static int mark_match(void *join, const struct ei_value *row, struct ei_error *e
 
 static int apply_files(duckdb_connection c, const struct ei_data_scan *s,
                        const struct ei_table_delete *kind, struct ei_error *e) {
-    struct join j = {kind, {s->arena, s->columns, s->mapping}, {s->arena, s->columns, s->mapping}};
+    const struct ei_data_scan empty = {s->arena, s->columns, s->mapping, .readers = s->readers};
+    struct join j = {kind, empty, empty};
     struct ei_field numbers[] = {ORDINAL, ORDINAL, ORDINAL};
     const struct ei_field result = {.children = {numbers, EI_ARRAY_LEN(numbers)}};
     for (size_t i = 0; i < s->count; i++)

@@ -150,8 +150,8 @@ static struct ei_data_file decode_file(struct ei_arena *a, const Eider__V1__File
     int32_t id = EI_HIDDEN_ID(PATH);
     EI_LIST_ADD(a, &out.constants, ((struct ei_constant){id, ei_value_string(out.stored_path)}));
     for (struct ei_pb_field f; ei_pb_next(&m, &f);) {
-        if (f.number == ROWS && f.value == out.end) /* no row is lost if the count was too low */
-            out.end = 0;
+        if (f.number == ROWS)
+            out.rows = f.value;
         else if (f.number == FIELD_ID)
             id = (int32_t)f.value;
         else if (f.number == CONSTANT)
@@ -165,6 +165,8 @@ static struct ei_data_file decode_file(struct ei_arena *a, const Eider__V1__File
         else if (f.number == ONLY)
             out.only = decode_delete(a, slice, f.body);
     }
+    if (out.end == out.rows) /* no row is lost if the count was too low */
+        out.end = 0;
     return out;
 }
 

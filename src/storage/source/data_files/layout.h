@@ -14,6 +14,8 @@ struct ei_constant {
     struct ei_value value;
 };
 
+enum ei_data_format { EI_DATA_PARQUET, EI_DATA_ORC, EI_DATA_AVRO };
+
 struct ei_data_file {
     const char *path, *stored_path;
     uint64_t begin, end; /* see FileSlice.detail; an `end` of 0 is the file's */
@@ -24,11 +26,18 @@ struct ei_data_file {
     bool local_times;
     struct ei_table_deletes deletes;
     const struct ei_table_delete *only;
+    uint64_t rows; /* by the table's metadata; 0: unknown */
 
-    /* Set by ei_data_footer: the rows of its row groups. */
+    /* Set by ei_data_footer: what it holds, and the rows of its row groups. */
+    enum ei_data_format format;
     uint64_t first_row, end_row;
     bool whole;
     uint64_t *deleted; /* a bit for each of those rows; NULL: all of them count */
+};
+
+struct ei_data_readers { /* of the files that are not Parquet */
+    duckdb_connection c;
+    struct ei_data_reader *first;
 };
 
 struct ei_data_scan {
@@ -37,7 +46,8 @@ struct ei_data_scan {
     struct ei_file_mapping mapping;
     struct ei_data_file *items;
     size_t count;
-    uint64_t handle; /* by which SQL finds the deleted rows; 0: it reads them too */
+    uint64_t handle;                 /* by which SQL finds the deleted rows; 0: it reads them too */
+    struct ei_data_readers *readers; /* NULL: all files must be Parquet */
 };
 
 /* ---- layout.c ---- */
@@ -75,6 +85,16 @@ int ei_data_select(const struct ei_data_scan *s, struct ei_field_list columns, s
  * alone. */
 void ei_data_name_damaged(duckdb_connection c, const struct ei_data_scan *s,
                           struct ei_field_list columns, struct ei_error *e);
+
+/* ---- orc_avro.c ---- */
+
+/* As ei_data_footer. If f->format stays Parquet, the file is neither ORC nor Avro. */
+int ei_data_other_footer(struct ei_data_file *f, struct ei_pq_footer *out, struct ei_error *e);
+/* Appends the call that reads these files, which have one schema. It has the columns file_index,
+ * file_row_number, f0, f1, ... */
+int ei_data_other_call(const struct ei_data_scan *s, size_t first, size_t count, struct ei_buf *sql,
+                       struct ei_error *e);
+void ei_data_readers_release(struct ei_data_readers *all);
 
 /* ---- native.c: ei_pq_open for them ---- */
 bool ei_data_open_native(struct ei_duck_table *t, const struct ei_data_scan *s,

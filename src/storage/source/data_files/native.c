@@ -80,7 +80,8 @@ static bool add_file(struct ei_pq_scan *scan, const struct ei_data_scan *s,
     size_t bytes = scan->column_count * sizeof *outputs;
     struct ei_pq_field *fields = memcpy(ei_arena_alloc(s->arena, bytes), outputs, bytes);
     struct ei_pq_footer footer;
-    bool fits = ei_data_footer(file, &footer, &(struct ei_error){0}) == 0;
+    bool fits = ei_data_footer(file, &footer, &(struct ei_error){0}) == 0 &&
+                file->format == EI_DATA_PARQUET;
     for (size_t i = 0; fits && i < scan->column_count; i++)
         fits = set_values(s, file, &footer, &columns[i], &fields[i]);
     for (size_t i = 0; fits && i < footer.group_count; i++) {

@@ -1,11 +1,12 @@
-/* Finds the fields of a table in a Parquet file, and writes the SQL with which DuckDB reads them.
- * Neighbouring files with one schema share a call of read_parquet, whose columns are f0, f1, ... */
+/* Finds the fields of a table in a data file, and writes the SQL with which DuckDB reads them.
+ * Neighbouring files with one schema share a call of their reader, whose columns are f0, f1, ... */
 #include "storage/source/data_files/layout.h"
 
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
 #include "foundation/model/shelf.h"
 #include "sql/duck/errors.h"
+#include "storage/files/storage.h"
 #include "storage/source/spark/parquet_types.h"
 
 #include <errno.h>
@@ -23,6 +24,16 @@ struct group {
     unsigned lambdas;
 };
 
+static int other_footer(struct ei_data_file *f, struct ei_pq_footer *out, struct ei_error *e) {
+    ei_pq_footer_release(out);
+    if (ei_data_other_footer(f, out, e) == 0)
+        return 0;
+    if (f->format != EI_DATA_PARQUET || ei_file_ends_with(f->path, ".orc"))
+        return -1;
+    return ei_fail_as(e, EI_INVALID, EI_CONDITION_FILE,
+                      "the file %s is damaged, unreadable or not Parquet", ei_unshelved(f->path));
+}
+
 int ei_data_footer(struct ei_data_file *f, struct ei_pq_footer *out, struct ei_error *e) {
     Eider__V1__FileSlice slice = EIDER__V1__FILE_SLICE__INIT;
     struct stat st;
@@ -34,9 +45,7 @@ int ei_data_footer(struct ei_data_file *f, struct ei_pq_footer *out, struct ei_e
     slice.path = (char *)(uintptr_t)f->path;
     slice.file_size = (uint64_t)st.st_size;
     if (!ei_pq_footer_load(&slice, 0, UINT64_MAX, out))
-        return ei_fail_as(e, EI_INVALID, EI_CONDITION_FILE,
-                          "the file %s is damaged, unreadable or not Parquet",
-                          ei_unshelved(f->path));
+        return other_footer(f, out, e);
     for (size_t i = 0; i < out->group_count; i++) {
         uint64_t middle = out->groups[i].first_row + out->groups[i].rows / 2;
         if (middle >= f->begin && (f->end == 0 || middle < f->end))
@@ -102,6 +111,10 @@ static const char *literal(const struct group *g, const struct ei_field *f, stru
     return ei_arena_adopt(g->scan->arena, ei_buf_steal(&sql));
 }
 
+static enum ei_data_format format_of(const struct group *g) {
+    return g->scan->items[g->first].format;
+}
+
 static const char *misfit(struct group *g, const struct ei_field *f) {
     g->misfit = f;
     return "NULL";
@@ -162,6 +175,10 @@ static const char *convert_collection(struct group *g, const struct ei_field *f,
         const char *value = convert(g, &f->children.items[0], wraps ? first : entry, item);
         return value == item ? x : SQL("list_transform(%s, lambda %s: %s)", x, item, value);
     }
+    if (format_of(g) == EI_DATA_AVRO && entry->children == 1 && first->children == 2) {
+        x = SQL("map_from_entries(%s)", x); /* Avro's own maps only have strings as keys */
+        first = ei_pq_first_child(&g->footer, first);
+    }
     const char *k = SQL("struct_extract_at(%s, 1)", item),
                *v = SQL("struct_extract_at(%s, 2)", item);
     const char *key = convert(g, &f->children.items[0], first, k);
@@ -204,6 +221,11 @@ static const char *convert(struct group *g, const struct ei_field *f, const stru
     case EI_FIELD_TIMESTAMP:
     case EI_FIELD_TIMESTAMPTZ:
         return convert_time(g, f, n, x);
+    case EI_FIELD_TIME:
+        return format_of(g) == EI_DATA_ORC ? SQL("TIME '00:00:00' + to_microseconds(%s)", x) : x;
+    case EI_FIELD_TIMESTAMP_NS:
+    case EI_FIELD_TIMESTAMPTZ_NS:
+        return format_of(g) == EI_DATA_PARQUET ? x : misfit(g, f);
     case EI_FIELD_STRING:
         return n->binary ? SQL("decode(%s)", x) : x;
     case EI_FIELD_BINARY:
@@ -279,24 +301,37 @@ static void put_path(const char *path, struct ei_buf *sql) {
     ei_buf_putc(sql, '\'');
 }
 
-static void put_from(const struct group *g, struct ei_buf *sql) {
-    const struct ei_data_file *files = &g->scan->items[g->first];
-    bool deletes = false;
+static void put_parquet_call(const struct group *g, struct ei_buf *sql) {
     for (size_t i = 0; i < g->count; i++) {
-        ei_buf_puts(sql, i == 0 ? " FROM read_parquet([" : ", ");
-        put_path(files[i].path, sql);
-        deletes |= files[i].deleted != NULL;
+        ei_buf_puts(sql, i == 0 ? "read_parquet([" : ", ");
+        put_path(g->scan->items[g->first + i].path, sql);
     }
     ei_buf_puts(sql, "], " EI_PARQUET_HAS_NAN ", hive_partitioning=false) AS t(f0");
     for (size_t i = 1; i < g->footer.field_count; i++)
         ei_buf_printf(sql, ", f%zu", i);
     ei_buf_putc(sql, ')');
+}
+
+static int put_from(const struct group *g, struct ei_buf *sql, struct ei_error *e) {
+    const struct ei_data_file *files = &g->scan->items[g->first];
+    bool deletes = false;
+    for (size_t i = 0; i < g->count; i++)
+        deletes |= files[i].deleted != NULL;
+    ei_buf_puts(sql, " FROM ");
+    if (format_of(g) == EI_DATA_PARQUET)
+        put_parquet_call(g, sql);
+    else if (g->scan->readers == NULL)
+        return ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_FILE, "the file %s is not Parquet",
+                          ei_unshelved(files->path));
+    else if (ei_data_other_call(g->scan, g->first, g->count, sql, e) != 0)
+        return -1;
     if (!files->whole)
         ei_buf_printf(sql, " WHERE file_row_number >= %" PRIu64 " AND file_row_number < %" PRIu64,
                       files->first_row, files->end_row);
     if (deletes && g->scan->handle != 0)
         ei_buf_printf(sql, " %s eider_is_live(%" PRIu64 "::UBIGINT, %s, file_row_number)",
                       files->whole ? "WHERE" : "AND", g->scan->handle, ordinal(g));
+    return 0;
 }
 
 static int put_group(struct group *g, struct ei_field_list columns, struct ei_buf *sql,
@@ -310,7 +345,8 @@ static int put_group(struct group *g, struct ei_field_list columns, struct ei_bu
         ei_buf_puts(sql, ") AS ");
         ei_buf_sql_ident(sql, columns.items[i].name);
     }
-    put_from(g, sql);
+    if (put_from(g, sql, e) != 0)
+        return -1;
     if (g->misfit == NULL)
         return 0;
     return ei_fail_as(e, EI_INVALID, EI_CONDITION_FILE,
@@ -365,7 +401,8 @@ void ei_data_name_damaged(duckdb_connection c, const struct ei_data_scan *s,
     struct ei_error why = {0};
     for (size_t i = 0;
          e->condition == EI_CONDITION_FILE_DAMAGED && why.code == EI_OK && i < s->count; i++) {
-        const struct ei_data_scan one = {s->arena, s->columns, s->mapping, &s->items[i], 1};
+        const struct ei_data_scan one = {s->arena,     s->columns, s->mapping,
+                                         &s->items[i], 1,          .readers = s->readers};
         const char *path = ei_unshelved(one.items->path);
         struct ei_buf sql = {0};
         if (ei_data_select(&one, columns, &sql, &why) == 0 && sql.len > 0 &&

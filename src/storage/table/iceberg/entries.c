@@ -127,7 +127,10 @@ void ei_iceberg_add_data_files(struct ei_iceberg_commit *c, struct ei_new_files 
             struct ei_column_stats stats = file->stats.items[k];
             const struct measured *column = ei_map_get_u64(&columns, (uint64_t)stats.field_id);
             if (column != NULL)
-                measure(&c->memory, column, stats, files.items[i].sizes[k], &metrics);
+                measure(&c->memory, column, stats,
+                        files.items[i].sizes != NULL ? files.items[i].sizes[k]
+                                                     : (struct ei_column_size){-1, -1},
+                        &metrics);
         }
         finish_metrics(&c->memory, &metrics, &f);
         EI_LIST_ADD(&c->memory, &d->added, f);
@@ -145,13 +148,15 @@ struct marker {
     struct ei_buf room;
 };
 
-/* A delete file of a whole partition stays for the other files, but a vector hides it. */
+/* A delete file of a whole partition stays for the other files, as does one that is not Parquet.
+ * A vector hides it. */
 static int absorb(struct marker *k, const struct ei_marked_file *marked, struct ei_row_set *rows,
                   struct ei_iceberg_entry *f, struct ei_error *e) {
     bool all = marked->rows == NULL;
     for (size_t i = 0; i < marked->file->deletes.count; i++) {
         const struct ei_iceberg_entry *old = marked->file->deletes.items[i]->origin;
-        bool replaced = all || ei_iceberg_delete_target(old, &k->room) != NULL;
+        bool replaced =
+            all || (ei_iceberg_delete_target(old, &k->room) != NULL && ei_iceberg_can_merge(old));
         if (old->content != EI_ICEBERG_POSITIONS || (!replaced && k->c->table.metadata.version < 3))
             continue;
         const struct ei_map *targets = ei_iceberg_positions_read(&k->earlier, old, e);

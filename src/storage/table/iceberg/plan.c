@@ -2,9 +2,9 @@
 #include "storage/table/iceberg/table.h"
 
 #include "foundation/base/mem.h"
+#include "storage/connector/pairs.h"
 
 #include <math.h>
-#include <strings.h>
 
 struct column {
     const struct ei_field *field;
@@ -112,10 +112,10 @@ static int check_format(const struct planner *p, const struct ei_iceberg_entry *
         return ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
                           "the file %s of table %s is encrypted, which is not supported", f->path,
                           p->table->ref.name);
-    if (strcasecmp(f->format, ei_iceberg_is_vector(f) ? "puffin" : "parquet") != 0)
+    if (!ei_word_in(f->format, ei_iceberg_is_vector(f) ? "puffin" : "parquet orc avro"))
         return ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
-                          "the file %s of table %s has the format %.20s; only Iceberg tables of "
-                          "Parquet files can be read",
+                          "the file %s of table %s has the format %.20s; Parquet, ORC and Avro "
+                          "can be read",
                           f->path, p->table->ref.name, f->format);
     return 0;
 }

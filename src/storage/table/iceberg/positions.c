@@ -4,6 +4,7 @@
 
 #include "foundation/base/bytes.h"
 #include "foundation/base/mem.h"
+#include "storage/connector/pairs.h"
 #include "storage/source/deletion_vector.h"
 #include "storage/source/parquet/records.h"
 
@@ -66,11 +67,22 @@ static int decode_vector(struct delete_file *file, const struct ei_iceberg_entry
                                      rows_of(file, f->referenced), e);
 }
 
+bool ei_iceberg_can_merge(const struct ei_iceberg_entry *f) {
+    return ei_word_in(f->format, "parquet puffin");
+}
+
 const struct ei_map *ei_iceberg_positions_read(struct ei_iceberg_positions *p,
                                                const struct ei_iceberg_entry *f,
                                                struct ei_error *e) {
     struct delete_file *file = ei_map_get(&p->files, f->path);
     bool known = file != NULL;
+    if (!ei_iceberg_can_merge(f)) {
+        (void)ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
+                         "the delete file %s is not Parquet, so it cannot be merged or listed: "
+                         "apply it with rewrite_data_files and the option rewrite-all",
+                         f->path);
+        return NULL;
+    }
     if (!known) {
         (void)ei_map_put(&p->files, f->path, file = ei_calloc(1, sizeof *file));
         if (ei_iceberg_read(p->table, "delete file", f->path, &file->bytes, e) != 0)

@@ -88,6 +88,7 @@ struct ei_iceberg_positions {
     const struct ei_iceberg_table *table;
     struct ei_map files;
 };
+bool ei_iceberg_can_merge(const struct ei_iceberg_entry *f); /* only scans read ORC and Avro */
 /* The paths of data files -> their struct ei_row_set, valid until the next call. NULL: it failed.
  */
 const struct ei_map *ei_iceberg_positions_read(struct ei_iceberg_positions *p,

@@ -97,9 +97,15 @@ static int damaged(const char *part, struct ei_error *e) {
 static bool read_parameters(struct ei_orc_file *f, struct ei_pb m, struct ei_orc_type *t) {
     uint64_t precision = ei_pb_number(m, ORC_TYPE_PRECISION, 0);
     uint64_t scale = ei_pb_number(m, ORC_TYPE_SCALE, 0);
-    for (struct ei_pb pair; ei_orc_next_item(&m, ORC_TYPE_ATTRIBUTE, &pair);)
-        if (is_text(ei_pb_message(pair, ORC_PAIR_KEY), EI_ORC_SPARK_TYPE))
-            t->spark_type = keep_text(f, ei_pb_message(pair, ORC_PAIR_VALUE));
+    t->field_id = -1;
+    for (struct ei_pb pair; ei_orc_next_item(&m, ORC_TYPE_ATTRIBUTE, &pair);) {
+        const struct ei_pb key = ei_pb_message(pair, ORC_PAIR_KEY),
+                           value = ei_pb_message(pair, ORC_PAIR_VALUE);
+        if (is_text(key, EI_ORC_SPARK_TYPE))
+            t->spark_type = keep_text(f, value);
+        else if (is_text(key, EI_ORC_FIELD_ID))
+            t->field_id = (int32_t)strtol(keep_text(f, value), NULL, 10);
+    }
     if (t->kind == EI_ORC_DECIMAL) { /* Hive 0.11 stored no precision */
         t->precision = (uint8_t)(precision > 0 ? precision : 38);
         t->scale = (uint8_t)(precision > 0 ? scale : 10);

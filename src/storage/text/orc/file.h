@@ -29,6 +29,7 @@ struct ei_orc_type {
     uint8_t precision, scale;
     const char *name;       /* in its struct; else NULL */
     const char *spark_type; /* or NULL */
+    int32_t field_id;       /* in Iceberg; -1: it has none */
 };
 
 struct ei_orc_stripe {

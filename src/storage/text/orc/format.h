@@ -10,6 +10,7 @@
 #define EI_ORC_CHUNK_MAX (1u << 23)
 #define EI_ORC_RUN_MAX 512
 #define EI_ORC_SPARK_TYPE "spark.sql.catalyst.type" /* an attribute of a type */
+#define EI_ORC_FIELD_ID "iceberg.id"                /* likewise */
 
 /* clang-format off */
 enum ei_orc_codec {
