@@ -58,6 +58,7 @@ def rest(warehouse, environment=None, port=None):
             "CATALOG_WAREHOUSE": warehouse,
             "CATALOG_REST_PORT": str(port),
             "CATALOG_JDBC_STRICT__MODE": "true",
+            "CATALOG_JDBC_SCHEMA__VERSION": "V1",  # it has views
             "CATALOG_URI": "jdbc:sqlite:catalog.db",
             **(environment or {}),
         },

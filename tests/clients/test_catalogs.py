@@ -53,6 +53,24 @@ def share_with_deltalake(s):
     s.run("DROP TABLE orders")
 
 
+def check_rest_views(s, options):
+    import pyiceberg.catalog
+
+    s.run("CREATE VIEW large (n COMMENT 'twice') COMMENT 'first' AS SELECT id * 2 FROM orders WHERE id > 1")
+    s.run("USE spark_catalog")
+    s.gives("SELECT n FROM lake.one.large", 6)
+    s.run("USE lake.one", "CREATE OR REPLACE VIEW large AS SELECT id, array(note) AS notes FROM orders")
+    s.run("ALTER VIEW large SET TBLPROPERTIES ('team' = 'a')", "ALTER VIEW large RENAME TO listed")
+    s.gives("SELECT * FROM listed", (1, ["a"]), (3, ["c"]))
+    s.gives("SHOW VIEWS", ("one", "listed", False))
+    s.gives("SHOW TABLES", ("one", "orders", False))
+    view = pyiceberg.catalog.load_catalog("other", **options).load_view("one.listed").metadata
+    assert view.properties["team"] == "a" and "comment" not in view.properties, view
+    assert [field.name for field in view.schemas[-1].fields] == ["id", "notes"], view
+    s.run("DROP VIEW listed")
+    s.refuses("SELECT * FROM listed", "TABLE_OR_VIEW_NOT_FOUND")
+
+
 def test_rest_and_hadoop_on_minio():
     with servers.minio(KEY, SECRET) as store:
         endpoint = f"http://127.0.0.1:{store}"
@@ -77,6 +95,7 @@ def test_rest_and_hadoop_on_minio():
             s = Session(catalog("lake", ICEBERG, {**options, "rest-page-size": "1"}))
             checks.check_databases(s, "lake", nested=True)
             checks.check_table(s, "USING iceberg")
+            check_rest_views(s, options)
             checks.check_commits(s, proxy, b"add-snapshot")
             share_with_pyiceberg(s, options)
         keys = {"s3.endpoint": endpoint, "s3.access-key-id": KEY, "s3.secret-access-key": SECRET}

@@ -101,6 +101,51 @@ def test_rare_types_both_ways():
     assert not wrong and sessions()[0].table("default.rare.partitions").count() == 1, wrong
 
 
+def test_data_files_in_orc_and_avro():
+    """Spark writes files and position deletes in both. Each engine then changes rows, and both read them."""
+    eider, spark = sessions()
+    rows = ("SELECT int(id) AS id, id % 2 AS p, float(id / 4) AS f, cast(id / 8 AS DECIMAL(9,3)) AS d, "
+            "timestamp_seconds(id * 4000.5 - 20000) AS ts, cast(timestamp_seconds(id) AS TIMESTAMP_NTZ) AS ntz, "
+            "DATE'1500-01-01' + int(id) AS day, 'a rather long text ' || id AS `t 1`, unhex(md5(string(id))) AS raw, "
+            "if(id % 5 = 0, NULL, named_struct('a', int(id), 'b', 'x')) AS s, array(named_struct('a', id), NULL) AS l, "
+            "map(id, named_struct('a', id)) AS m, map('k', id) AS names FROM range({}, {}, 1, 1)")
+    for kind in ("orc", "avro"):
+        table = f"files.db.in_{kind}"
+        spark.sql(f"CREATE TABLE {table} USING iceberg PARTITIONED BY (p) TBLPROPERTIES ('write.format.default'="
+                  f"'{kind}', 'write.delete.mode'='merge-on-read') AS {rows.format(0, 9000)}")
+        spark.sql(f"DELETE FROM {table} WHERE id % 1000 = 3")
+        for clause in ("RENAME COLUMN s.a TO z", "DROP COLUMN s.b", "ADD COLUMN s.b STRING", "ADD COLUMN m.value.c INT",
+                       "ALTER COLUMN id TYPE BIGINT", "ALTER COLUMN f TYPE DOUBLE", "RENAME COLUMN `t 1` TO words",
+                       "SET TBLPROPERTIES ('write.format.default'='parquet')"):
+            eider.sql(f"ALTER TABLE {table} {clause}")
+        for count, statement in ((8991, "SELECT 1"), (8982, f"DELETE FROM {table} WHERE id % 1000 = 5"),
+                                 (8982, f"UPDATE {table} SET f = -1 WHERE id = 7")):
+            eider.sql(statement)
+            query = (f"SELECT count(*), sum(crc32(to_json(struct(*)))), sum(crc32(concat(_file, _pos, id))) "
+                     f"FROM {table}")
+            got, wanted = (session.sql(query).first() for session in sessions())
+            assert got == wanted and got[0] == count, (kind, statement, got, wanted, [
+                session.table(table).where("id = 1").first() for session in sessions()])
+
+
+def test_spark_reads_added_and_published_files():
+    eider, spark = sessions()
+    home, table = temporary(), "files.db.added"
+    eider.sql(f"CREATE TABLE {table} (id BIGINT, s STRUCT<a: STRING>, p INT) PARTITIONED BY (p) "
+              "TBLPROPERTIES ('write.wap.enabled'='true', 'format-version'='3')")
+    rows = "SELECT id, named_struct('a', string(id)) AS s, int(id % 2) AS p FROM range({}, {})"
+    eider.conf.set("spark.wap.id", "first")
+    eider.sql(f"INSERT INTO {table} {rows.format(0, 4)}")
+    eider.conf.unset("spark.wap.id")
+    for first, kind in zip((4, 8, 12), ("parquet", "orc", "avro")):
+        spark.sql(rows.format(first, first + 4)).write.partitionBy("p").save(f"{home}/{kind}", kind)
+        eider.sql(f"CALL files.system.add_files('db.added', '{kind}.`{home}/{kind}`')")
+    eider.sql("CALL files.system.publish_changes('db.added', 'first')")
+    for session in sessions():
+        assert sorted(session.table(table).collect()) == sorted(session.sql(rows.format(0, 16)).collect())
+        assert session.sql(f"SELECT count(DISTINCT _row_id) FROM {table} WHERE id > 4").first() == (11,)
+
+
 def test_concurrent_writers_lose_nothing():
     def write(session, table, first):
         counted = 0

@@ -145,9 +145,67 @@ def test_branches_tags_and_rollbacks():
     assert sql(f"CALL system.expire_snapshots('forked', {LATER})") == [(0,) * 6]
     sql("ALTER TABLE forked DROP BRANCH audit", f"CALL system.expire_snapshots('forked', {LATER})")
     assert len(glob.glob(load("forked").location() + "/data/*")) == 1 and ids("forked") == [1]
-    refused("CALL system.snapshot('spark_catalog.db.old', 'new')", "procedure snapshot")
-    refused("CALL system.cherrypick_snapshot('forked', 1)", "cherrypick_snapshot is not supported")
+    refused("CALL system.migrate('db.old')", "procedure migrate")
+    refused("CALL system.compute_table_stats('forked')", "compute_table_stats is not supported")
     refused("CALL system.expire_snapshots('forked', retain_last => 'few')", "retain_last")
+
+
+def test_write_audit_publish():
+    sql("CREATE TABLE audited USING iceberg PARTITIONED BY (p) TBLPROPERTIES ('write.wap.enabled'='true') "
+        "AS SELECT 1 AS id, 0 AS p", "SET spark.wap.branch = draft")
+    try:
+        assert ids("audited") == [1]
+        sql("INSERT INTO audited VALUES (2, 0), (3, 1)", "DELETE FROM audited WHERE id = 2")
+        assert (ids("audited"), ids("audited VERSION AS OF 'main'")) == ([1, 3], [1])
+        sql("CALL system.fast_forward('audited', 'main', 'draft')", "SET spark.wap.id = a")
+        refused("INSERT INTO audited VALUES (4, 0)", "both WAP ID and branch")
+        sql("RESET spark.wap.branch", "INSERT INTO audited VALUES (4, 0)", "SET spark.wap.id = b",
+            "INSERT INTO audited VALUES (5, 0)")
+        for name, partition in (("c", 1), ("d", 0)):
+            sql(f"SET spark.wap.id = {name}")
+            session().sql(f"SELECT 6 AS id, {partition} AS p").writeTo("audited").overwritePartitions()
+    finally:
+        sql("RESET spark.wap.id", "RESET spark.wap.branch")
+    assert ids("audited") == [1, 3]
+    moves = [sql(f"CALL system.publish_changes('audited', '{name}')")[0] for name in "abc"]
+    assert [source == current for source, current in moves] == [True, False, False]
+    assert ids("audited") == sorted(load("audited").scan().to_arrow()["id"].to_pylist()) == [1, 4, 5, 6]
+    refused(f"CALL system.cherrypick_snapshot('audited', {moves[1][0]})", "already published")
+    refused("CALL system.publish_changes('audited', 'd')", "have changed since")
+    refused("CALL system.publish_changes('audited', 'e')", "unknown WAP ID")
+
+
+def test_adding_files_of_each_format():
+    home = temporary()
+    rows = ("SELECT id, named_struct('a', array(id), 'm', map('k', id)) AS s, timestamp_seconds(id) AS t, "
+            "if(id % 2 = 0, 'a/b', NULL) AS p FROM range({}, {}, 1, 1)")
+    sql(f"CREATE TABLE added USING iceberg PARTITIONED BY (p) LOCATION '{home}/t' TBLPROPERTIES ({MARKING}) "
+        f"AS {rows.format(0, 0)}")
+    for first, kind in zip((0, 4, 8), ("parquet", "orc", "avro")):
+        session().sql(rows.format(first, first + 4)).write.partitionBy("p").save(f"{home}/{kind}", kind)
+        call = f"CALL system.add_files('added', '`{kind}`.`{home}/{kind}`', map('p', '%s'))"
+        assert sql(call % "a/b") == sql(call % "__HIVE_DEFAULT_PARTITION__") == [(1, 1)]
+    assert sql("SELECT * FROM added") == sql(rows.format(0, 12))
+    assert sql("SELECT sum(record_count), max(readable_metrics.id.upper_bound) FROM default.added.files") == [(12, 3)]
+    refused(call % "a/b", "already exist")
+    refused(call % "none", "matching partitions")
+    refused(f"CALL system.add_files('added', 'orc.`{home}`')", "do not match the partition columns")
+    refused(f"CALL system.add_files('added', 'orc.`{home}/avro`', check_duplicate_files => false)", "no ORC file")
+    sql("ALTER TABLE added RENAME COLUMN s.a TO b", "UPDATE added SET id = -id WHERE id % 4 = 2")
+    assert sql("SELECT id, s.b[0] FROM added WHERE p = 'a/b'") == sorted(
+        ((-n if n % 4 == 2 else n, n) for n in range(0, 12, 2)), key=repr)
+    file = glob.glob(f"{home}/avro/p=a*/*.avro")[0]
+    with open(file, "r+b") as f:  # only the header, which ends with the sync marker
+        whole = f.read()
+        f.truncate(whole.index(whole[-16:]) + 16)
+    refused("SELECT * FROM added", "has only 0 of its 2 rows")
+
+    sql(f"CREATE TABLE plain (id BIGINT, p STRING) USING orc PARTITIONED BY (p) LOCATION '{home}/orc'")
+    refused("CALL system.snapshot('plain', 'twin')", "give it a location")
+    refused(f"CALL system.snapshot('plain', 'twin', '{home}/orc/twin')", "overlaps")
+    assert CLUSTER.sql(f"CALL system.snapshot('plain', 'twin', '{home}/twin')").rows == [(2,)]
+    assert sql("DELETE FROM twin WHERE id = 5", "SELECT count(*) FROM plain") == [(4,)] and ids("twin") == [4, 6, 7]
+    refused("CALL system.expire_snapshots('twin')", "gc.enabled")
 
 
 def test_maintenance():

@@ -2,6 +2,7 @@
 #include "spark/commands/open.h"
 #include "sql/statement/call.h"
 
+#include "spark/io/io.h"
 #include "storage/text/document.h"
 
 #include <strings.h>
@@ -169,9 +170,29 @@ int ei_open_arguments(struct ei_compiler *c, struct ei_assignments given,
     return 0;
 }
 
+/* A directory, as parquet.`path`, or a table of the session catalog. */
+static int take_source(struct ei_compiler *c, struct ei_strings name, struct ei_statement *s) {
+    struct ei_strings full = {0};
+    const char *first = name.items[0];
+    if (name.count == 2 && (strcasecmp(first, "parquet") == 0 || strcasecmp(first, "orc") == 0 ||
+                            strcasecmp(first, "avro") == 0)) {
+        s->call.source.database = first;
+        s->call.source.name = ei_io_absolute_path(c, ei_io_given_path(c, name.items[1]));
+        return ei_check_access(c, 0, s->call.source.name);
+    }
+    if (name.count == 2 && strcasecmp(first, EI_SPARK_CATALOG) != 0)
+        EI_APPEND(c, &full, EI_SPARK_CATALOG);
+    for (size_t i = 0; i < name.count; i++)
+        EI_APPEND(c, &full, name.items[i]);
+    const struct ei_object *source = ei_need_stored_table(c, full, s->call.procedure);
+    s->call.source.name = source != NULL ? source->key : NULL;
+    return source != NULL ? 0 : -1;
+}
+
 int ei_call_procedure(struct ei_compiler *c, const struct ei_spark_command *command,
                       struct ei_spark_deed *deed) {
-    bool is_new = strcasecmp(command->key, EI_PROCEDURE_REGISTER) == 0;
+    bool is_new = strcasecmp(command->key, EI_PROCEDURE_REGISTER) == 0 ||
+                  strcasecmp(command->key, EI_PROCEDURE_SNAPSHOT) == 0;
     struct ei_object *o = is_new ? ei_find_permanent(c, command->name, "")
                                  : ei_need_stored_table(c, command->name, command->key);
     if (o != NULL && !is_new &&
@@ -187,6 +208,8 @@ int ei_call_procedure(struct ei_compiler *c, const struct ei_spark_command *comm
         return -1;
     s->call.procedure = command->key;
     deed->returns_result = true;
+    if (command->other.count > 0)
+        return take_source(c, command->other, s);
     const struct ei_argument *where = ei_argument_find(s->call.arguments, "where");
     if (command->value != NULL)
         return ei_open_where(c, o, command->value, s);

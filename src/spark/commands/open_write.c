@@ -3,6 +3,7 @@
 
 #include "foundation/base/map.h"
 #include "spark/emit/emit.h"
+#include "spark/io/snapshots.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -122,6 +123,15 @@ struct ei_statement *ei_open_statement(struct ei_compiler *c, struct ei_spark_de
     }
     commit->branch =
         ei_property(ei_property(options, "branch") != NULL ? options : o->options, "branch");
+    const char *audit = writes_rows ? ei_io_audit_branch(c, o) : NULL;
+    if (audit != NULL && ei_compiler_setting(c, "spark.wap.id") != NULL) {
+        (void)ei_spark_fail(
+            c->fail, EI_SPARK_FAIL_ILLEGAL,
+            "Cannot set both WAP ID and branch: unset spark.wap.id or spark.wap.branch");
+        return NULL;
+    }
+    if (commit->branch == NULL)
+        commit->branch = audit;
     return s;
 }
 

@@ -171,6 +171,11 @@ static int delta_arguments(struct ei_compiler *c, const struct ei_object *o,
     return 0;
 }
 
+const char *ei_io_audit_branch(struct ei_compiler *c, const struct ei_object *o) {
+    return is_true(o->properties, "write.wap.enabled") ? ei_compiler_setting(c, "spark.wap.branch")
+                                                       : NULL;
+}
+
 static int iceberg_arguments(struct ei_compiler *c, struct ei_options given, unsigned read,
                              struct ei_options *out) {
     if (translate(c, ICEBERG, read, given, out) != 0)
@@ -312,6 +317,8 @@ const struct ei_rel *ei_read_snapshot(struct ei_compiler *c, const struct ei_obj
         return NULL;
     if (metadata != NULL && !changelog)
         add(c, &arguments, "metadata", metadata);
+    if (!delta && arguments.count == 0 && ei_io_audit_branch(c, o) != NULL)
+        add(c, &arguments, "branch_if_exists", ei_io_audit_branch(c, o));
     const char *call = ei_format(c, "read_table(%s, spark := 'true'", ei_quote_string(c, o->key));
     for (size_t i = 0; i < arguments.count; i++)
         call = ei_format(c, "%s, \"%s\" := %s", call, arguments.items[i].key,

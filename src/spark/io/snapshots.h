@@ -33,6 +33,8 @@ int ei_read_table_changes(struct ei_compiler *c, const struct ei_expr *call,
 const struct ei_rel *ei_read_snapshot(struct ei_compiler *c, const struct ei_object *o,
                                       const char *metadata, struct ei_options options,
                                       bool streaming);
+/* The branch of spark.wap.branch, if the table has write.wap.enabled; else NULL. */
+const char *ei_io_audit_branch(struct ei_compiler *c, const struct ei_object *o);
 const char *ei_io_time_text(struct ei_compiler *c, int64_t ms); /* with its offset */
 
 #endif

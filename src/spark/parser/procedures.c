@@ -17,9 +17,9 @@ static void pass(struct ei_parser *p, struct ei_spark_command *out, const char *
 
 /* ---- CALL [catalog.]system.procedure([name =>] value, ...) ---- */
 
-/* The table is in the procedure's catalog, whose name it may repeat. */
+/* The table is in the given catalog, whose name it may repeat. */
 static void take_table(struct ei_parser *p, const char *catalog, const char *text,
-                       struct ei_spark_command *out) {
+                       struct ei_strings *out) {
     struct ei_parser inner;
     if (p->failed || !ei_parser_open(&inner, p->c, text)) {
         ei_parser_stop(p);
@@ -31,9 +31,9 @@ static void take_table(struct ei_parser *p, const char *catalog, const char *tex
     if (inner.failed)
         ei_parser_stop(p);
     if (catalog != NULL && (name.count < 3 || strcasecmp(name.items[0], catalog) != 0))
-        EI_APPEND(p->c, &out->name, catalog);
+        EI_APPEND(p->c, out, catalog);
     for (size_t i = 0; i < name.count; i++)
-        EI_APPEND(p->c, &out->name, name.items[i]);
+        EI_APPEND(p->c, out, name.items[i]);
 }
 
 static void take_filter(struct ei_parser *p, const char *text, struct ei_spark_command *out) {
@@ -50,9 +50,9 @@ void ei_parse_system(struct ei_parser *p, struct ei_spark_command *out) {
     }
     out->kind = EI_COMMAND_CALL;
     out->key = name.items[name.count - 1];
-    /* A format refuses the others, but these two have no Iceberg table yet. */
-    if (strcasecmp(out->key, "snapshot") == 0 || strcasecmp(out->key, "migrate") == 0)
-        ei_parser_refuse(p, ei_format(p->c, "The procedure %s", out->key));
+    if (strcasecmp(out->key, "migrate") == 0) /* a format refuses the others */
+        ei_parser_refuse(p, "The procedure migrate (call snapshot and rename the tables instead)");
+    bool in_catalog = name.count == 3 && strcasecmp(out->key, EI_PROCEDURE_SNAPSHOT) != 0;
     ei_expect(p, "(");
     for (size_t place = 0; !p->failed && !ei_accept(p, ")"); place++) {
         if (place > 0)
@@ -62,8 +62,10 @@ void ei_parse_system(struct ei_parser *p, struct ei_spark_command *out) {
         const struct ei_expr *value = ei_parse_expr(p);
         enum ei_argument_role role = ei_argument_role(out->key, parameter, place);
         if (role == EI_ARGUMENT_TABLE && out->name.count == 0)
-            take_table(p, name.count == 3 ? name.items[0] : NULL,
-                       ei_parser_constant(p, value, "table"), out);
+            take_table(p, in_catalog ? name.items[0] : NULL, ei_parser_constant(p, value, "table"),
+                       &out->name);
+        else if (role == EI_ARGUMENT_SOURCE && out->other.count == 0)
+            take_table(p, NULL, ei_parser_constant(p, value, "source_table"), &out->other);
         else if (role != EI_ARGUMENT_FILTER)
             pass(p, out, parameter, value);
         else

@@ -30,7 +30,8 @@ foreach name : ['batch', 'calls', 'definition', 'feed', 'feed_files', 'feed_kafk
                 'loop', 'sinks', 'statement', 'streaming']
   query_sources += files('stream' / name + '.c')
 endforeach
-query_sources += files('catalog/register.c', 'iceberg_rest/namespaces.c', 'iceberg_rest/server.c', 'iceberg_rest/tables.c')
+query_sources += files('catalog/import.c', 'catalog/register.c', 'catalog/rest/view.c',
+  'iceberg_rest/namespaces.c', 'iceberg_rest/server.c', 'iceberg_rest/tables.c')
 query_deps = [catalog_dep, table_dep, stream_dep, files_dep, base_dep, text_dep, wire_dep, plan_dep, rights_dep, os_dep, pki_dep, rpc_dep, source_dep, json_c_dep, uv_dep]
 query_lib = static_library('ei_query', query_sources, include_directories: [inc, duckdb_inc],
   dependencies: query_deps)

@@ -7,8 +7,12 @@
 #include <strings.h>
 
 enum ei_argument_role ei_argument_role(const char *procedure, const char *name, size_t place) {
-    if (name != NULL ? strcasecmp(name, "table") == 0 : place == 0)
+    bool source_first = strcasecmp(procedure, EI_PROCEDURE_SNAPSHOT) == 0;
+    if (name != NULL ? strcasecmp(name, "table") == 0 : place == source_first)
         return EI_ARGUMENT_TABLE;
+    if ((source_first || strcasecmp(procedure, EI_PROCEDURE_ADD_FILES) == 0) &&
+        (name != NULL ? strcasecmp(name, "source_table") == 0 : place < 2))
+        return EI_ARGUMENT_SOURCE;
     size_t filter = strcasecmp(procedure, "rewrite_data_files") == 0              ? 4
                     : strcasecmp(procedure, "rewrite_position_delete_files") == 0 ? 2
                                                                                   : 0;
@@ -53,14 +57,15 @@ static struct ei_argument literal(struct ei_sql_parser *p) {
                                 .value = ei_value_items(all.items, all.count)};
 }
 
-static void take_table(struct ei_sql_parser *p, const char *catalog, struct ei_statement *s) {
+static struct ei_table_name table_of(struct ei_sql_parser *p, const char *catalog) {
     const char *text = ei_lex_string(p, "a table's name in quotes");
     struct ei_sql_parser inner = {p->arena, text, p->what};
-    s->table = ei_lex_table(&inner);
+    struct ei_table_name table = ei_lex_table(&inner);
     if (inner.failed || *inner.at != '\0')
         ei_lex_reject(p, EI_INVALID, "CALL: '%.200s' is not the name of a table", text);
-    if (s->table.catalog == NULL)
-        s->table.catalog = catalog;
+    if (table.catalog == NULL)
+        table.catalog = catalog;
+    return table;
 }
 
 /* Any other CALL is DuckDB's. */
@@ -83,7 +88,9 @@ void ei_rule_call(struct ei_sql_parser *p, struct ei_statement *s) {
             name = NULL;
         enum ei_argument_role role = ei_argument_role(procedure.name, name, place);
         if (role == EI_ARGUMENT_TABLE && s->table.name == NULL) {
-            take_table(p, procedure.catalog, s);
+            s->table = table_of(p, procedure.catalog);
+        } else if (role == EI_ARGUMENT_SOURCE) {
+            s->call.source = table_of(p, NULL);
         } else if (role == EI_ARGUMENT_FILTER) {
             s->commit.where = s->commit.condition = ei_lex_string(p, "a condition in quotes");
         } else {

@@ -1,7 +1,10 @@
-/* CLONE and CONVERT TO DELTA: a CREATE TABLE whose files a procedure of the format finds. */
+/* CLONE, CONVERT TO DELTA and CALL snapshot: a CREATE TABLE whose files a procedure of the format
+ * finds. */
 #include "sql/query/prepare/transaction.h"
 
+#include "sql/query/catalog/import.h"
 #include "sql/query/prepare/names.h"
+#include "sql/statement/call.h"
 
 #include <inttypes.h>
 #include <strings.h>
@@ -85,6 +88,11 @@ static int infer_columns(struct ei_table_write *x) {
 int ei_table_write_import(struct ei_table_write *x, const struct ei_table_definition *there) {
     if (x->s->explain)
         return ei_fail(x->e, EI_UNSUPPORTED, "EXPLAIN does not work on CLONE and CONVERT");
+    if (strcmp(x->s->call.procedure, EI_PROCEDURE_SNAPSHOT) == 0)
+        return open_table(x, there) == 0 && ei_import_pass_source(x) == 0 &&
+                       ei_table_write_begin(x) == 0
+                   ? ei_table_write_stage(x)
+                   : -1;
     if (x->s->call.source.name != NULL)
         return clone_table(x, there);
     if ((x->table->columns.count == x->table->partition_by.count && infer_columns(x) != 0) ||

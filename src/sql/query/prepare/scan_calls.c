@@ -20,6 +20,7 @@ static const struct {
     size_t offset;
 } OPTIONS[] = {
     {"version", TEXT, AT(version)},
+    {"branch_if_exists", TEXT, AT(branch)},
     {"timestamp", TIME, AT(time_ms)},
     {"snapshot_from_id", TEXT, AT(version)},
     {"snapshot_from_timestamp", TIME, AT(time_ms)},

@@ -2,6 +2,7 @@
  * applies its own, which the planner may have moved or derived. A task adds the keys of its joins.
  */
 #include "sql/query/prepare/scans.h"
+#include "storage/table/transaction.h"
 
 #include "foundation/base/mem.h"
 #include "sql/query/catalog/kinds.h"
@@ -157,10 +158,12 @@ static int open_snapshot(struct ei_binder *b, struct ei_scan_table *t, struct ei
     struct ei_table_ref ref;
     if (ei_may_select(in, t->definition, e) != 0)
         return -1;
-    if (at.id == NULL && !at.by_time)
+    bool current = at.id == NULL && !at.by_time;
+    if (current && t->options.branch == NULL)
         return (t->snapshot = ei_managed_current(in, t->definition, &t->own, e)) != NULL ? 0 : -1;
     if (ei_table_ref_of(in, t->definition, &ref, e) != 0 ||
-        ei_table_snapshot(&ref, &at, &t->own, e) != 0)
+        (current ? ei_table_branch(&ref, t->options.branch, &t->own, e) != 1
+                 : ei_table_snapshot(&ref, &at, &t->own, e) != 0))
         return -1;
     t->snapshot = &t->own;
     return 0;

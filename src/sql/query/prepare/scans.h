@@ -11,6 +11,7 @@
 /* The arguments of read_table(). Zeroed: the rows of the current version. */
 struct ei_scan_options {
     const char *version, *metadata;
+    const char *branch; /* it is read if the table has it */
     struct ei_optional time_ms, metadata_rows;
     struct ei_change_options changes;
     const char *from, *to;   /* positions, of a stream's batch */

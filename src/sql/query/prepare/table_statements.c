@@ -2,6 +2,7 @@
 #include "sql/query/prepare/transaction.h"
 
 #include "foundation/base/mem.h"
+#include "sql/query/catalog/import.h"
 #include "sql/statement/call.h"
 
 #include <inttypes.h>
@@ -162,6 +163,8 @@ int ei_table_write_call(struct ei_table_write *x) {
     const struct ei_statement *s = x->s;
     if (strcasecmp(s->call.procedure, EI_PROCEDURE_REGISTER) == 0)
         return register_table(x);
+    if (strcasecmp(s->call.procedure, EI_PROCEDURE_SNAPSHOT) == 0)
+        return ei_import_snapshot(x);
     const struct ei_table_definition *there =
         ei_table_to_change(x->in, s->name, "CALL", true, x->e);
     if (there == NULL || ei_may_use(x->in, there, EI_MAY_CHANGE, x->e) != 0)
@@ -171,6 +174,8 @@ int ei_table_write_call(struct ei_table_write *x) {
                        s->call.procedure, there->key);
     x->out->change.alters = true;
     if (ei_table_write_open(x, there, EI_OPERATION_PROCEDURE) != 0 ||
+        (strcasecmp(s->call.procedure, EI_PROCEDURE_ADD_FILES) == 0 &&
+         ei_import_pass_source(x) != 0) ||
         ei_table_write_filter(x, NULL) != 0 || ei_table_write_begin(x) != 0)
         return -1;
     if (!x->exact)

@@ -6,6 +6,7 @@
 #include "sql/query/run/query.h"
 
 #include "foundation/base/mem.h"
+#include "sql/statement/call.h"
 #include "sql/query/write/maintenance.h"
 
 #include <stdlib.h>
@@ -92,7 +93,8 @@ static void answer_transaction(struct ei_query *q, struct ei_transaction *t) {
     }
     ei_maintenance_schedule(q, t);
     q->answer.result = &t->result;
-    if (t->operation >= EI_OPERATION_ALTER)
+    if (t->operation >= EI_OPERATION_ALTER ||
+        (t->procedure != NULL && strcmp(t->procedure, EI_PROCEDURE_SNAPSHOT) == 0))
         ei_answer_result(q, &t->result);
     else
         ei_answer_count(q, (uint64_t)affected);

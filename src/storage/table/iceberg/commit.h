@@ -6,6 +6,7 @@
 #include "storage/table/iceberg/table.h"
 #include "storage/table/transaction.h"
 
+#define EI_ICEBERG_AUDIT_ID "wap.id"      /* in the summary of a staged snapshot */
 #define EI_ICEBERG_FILE_BYTES (512 << 20) /* the default target size of data files */
 
 struct ei_iceberg_commit {
@@ -65,6 +66,7 @@ struct ei_iceberg_tally {
 /* What a new snapshot changes. Zeroed is nothing. */
 struct ei_iceberg_delta {
     const char *operation; /* NULL: it follows from the files */
+    bool staged;           /* no branch moves to it */
     bool restarts;         /* it has no parent */
     struct ei_iceberg_entries added;
     struct ei_file_group removed;            /* data files; the deletes of only them go too */

@@ -6,6 +6,9 @@
 #include <strings.h>
 
 #define MOVED "previous_snapshot_id BIGINT, current_snapshot_id BIGINT NOT NULL"
+#define PICKED "source_snapshot_id BIGINT NOT NULL, current_snapshot_id BIGINT NOT NULL"
+/* The query layer turns a source table into these: its directories, each with its partition. */
+#define SOURCE "source_format STRING NOT NULL, source_directories MAP<STRING,STRING> NOT NULL"
 #define SELECTION "options MAP<STRING,STRING>, `where` STRING"
 
 static const struct ei_iceberg_procedure PROCEDURES[] = {
@@ -37,6 +40,12 @@ static const struct ei_iceberg_procedure PROCEDURES[] = {
      "branch_updated STRING, previous_ref BIGINT, updated_ref BIGINT", ei_iceberg_fast_forward},
     {"ancestors_of", "snapshot_id BIGINT", "snapshot_id BIGINT, `timestamp` BIGINT",
      ei_iceberg_ancestors},
+    {"cherrypick_snapshot", "snapshot_id BIGINT NOT NULL", PICKED, ei_iceberg_cherry_pick},
+    {"publish_changes", "wap_id STRING NOT NULL", PICKED, ei_iceberg_cherry_pick},
+    {"add_files",
+     "partition_filter MAP<STRING,STRING>, check_duplicate_files BOOLEAN, parallelism INT, " SOURCE,
+     "added_files_count BIGINT NOT NULL, changed_partition_count BIGINT", ei_iceberg_add_files},
+    {"snapshot", SOURCE, "imported_files_count BIGINT NOT NULL", ei_iceberg_add_files},
     /* What ALTER TABLE does to branches and tags. */
     {"set_ref",
      "name STRING NOT NULL, type STRING NOT NULL, snapshot_id BIGINT, `create` BOOLEAN, "

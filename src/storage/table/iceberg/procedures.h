@@ -47,6 +47,10 @@ int ei_iceberg_return(struct ei_iceberg_call *call, const int64_t *numbers);
 ei_iceberg_run ei_iceberg_set_ref, ei_iceberg_drop_ref, ei_iceberg_rollback, ei_iceberg_set_current,
     ei_iceberg_fast_forward, ei_iceberg_ancestors;
 
+/* ---- cherry_pick.c, add_files.c ---- */
+
+ei_iceberg_run ei_iceberg_cherry_pick, ei_iceberg_add_files;
+
 /* ---- rewrite.c ---- */
 
 int ei_iceberg_choose_files(struct ei_iceberg_call *call, const struct ei_iceberg_table *base,

@@ -264,7 +264,8 @@ static int publish(struct producer *p, const struct ei_iceberg_snapshot *parent,
                                       ".avro", &file, e);
     ei_buf_release(&file);
     ei_doc_set_text(s, "manifest-list", list);
-    (void)ei_iceberg_move_ref(c->request, &c->base->metadata, c->branch, p->id);
+    if (!p->d->staged)
+        (void)ei_iceberg_move_ref(c->request, &c->base->metadata, c->branch, p->id);
     /* A REST catalog may answer a sequence number that another branch has taken with a final error.
      */
     EI_DOC_MEMBERS(ref, c->base->metadata.json, "refs") {

@@ -61,17 +61,16 @@ static int check_writable(struct ei_transaction *t, const struct ei_iceberg_meta
                           struct ei_error *e) {
     static const char *const OPTIONS[] = {"output-spec-id", "validate-from-snapshot-id",
                                           "rewritten-file-scan-task-set-id"};
-    static const char *const AUDITS[] = {"spark.wap.id", "spark.wap.branch"};
     const char *value = choice(t, "write-format", "write.format.default", "parquet");
     if (strcasecmp(value, "parquet") != 0)
-        return unsupported(t, "write.format.default", value, e);
+        return ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
+                          "cannot write the Iceberg table %s: write.format.default=%.20s is not "
+                          "supported; set it or spark.sql.iceberg.write-format to parquet, since a "
+                          "table may mix formats",
+                          t->table.name, value);
     for (size_t i = 0; i < EI_ARRAY_LEN(OPTIONS); i++)
         if ((value = ei_property(t->options, OPTIONS[i])) != NULL)
             return unsupported(t, OPTIONS[i], value, e);
-    for (size_t i = 0; i < EI_ARRAY_LEN(AUDITS); i++)
-        if ((value = ei_property(t->settings, AUDITS[i])) != NULL &&
-            ei_iceberg_flag(m, "write.wap.enabled", false))
-            return unsupported(t, AUDITS[i], value, e);
     for (size_t i = 0; i < m->spec->fields.count; i++)
         if (m->spec->fields.items[i].transform == EI_TRANSFORM_UNKNOWN)
             return unsupported(t, "transform",
@@ -139,7 +138,7 @@ static int begin(struct ei_transaction *t, struct ei_error *e) {
         ei_iceberg_commit_init(&s->planned, base, request, t->id, e) != 0)
         return ei_wrap_as(e, EI_CONDITION_ANALYSIS, "table %s", t->table.name);
     t->layout.spec = s->planned.table.metadata.spec->fields;
-    if (t->operation != EI_OPERATION_PROCEDURE)
+    if (t->procedure == NULL)
         return writes_rows(t) ? lay_out(t, &s->planned, e) : 0;
     if (ei_iceberg_call_init(&s->call, t, e) != 0)
         return -1;
@@ -174,6 +173,13 @@ static int add_rows(const struct ei_transaction *t, struct ei_iceberg_commit *c,
                  d.summary.count + t->added.count + t->removed.count + t->marked.count == 0;
     if (t->operation == EI_OPERATION_OVERWRITE_PARTITIONS)
         ei_property_set(a, &d.summary, "replace-partitions", "true");
+    const char *audit = ei_property(t->settings, "spark.wap.id");
+    d.staged = audit != NULL && t->batch.stream == NULL &&
+               ei_iceberg_flag(&c->table.metadata, "write.wap.enabled", false);
+    if (d.staged) {
+        d.optional = false; /* publish_changes looks for it */
+        ei_property_set(a, &d.summary, EI_ICEBERG_AUDIT_ID, audit);
+    }
     if (t->batch.stream != NULL) {
         ei_property_set(a, &d.summary, STREAM_KEY, t->batch.stream);
         ei_property_set(a, &d.summary, BATCH_KEY, ei_arena_printf(a, "%" PRId64, t->batch.number));
@@ -200,7 +206,7 @@ static int commit(struct ei_transaction *t, const struct ei_table_snapshot *curr
     if (t->branch != NULL)
         c->branch = t->branch;
     int rc = 0;
-    if (t->operation == EI_OPERATION_PROCEDURE)
+    if (t->procedure != NULL)
         rc = ei_iceberg_call_run(&s->call, c, e);
     else if (writes_rows(t))
         rc = add_rows(t, c, e);

@@ -2,11 +2,12 @@
 #include "sql/query/catalog/external/external.h"
 
 #include "foundation/base/mem.h"
-#include "sql/catalog/documents.h"
+#include "sql/query/catalog/rest/view.h"
 
 #include <string.h>
 
 #define CONFIG_MS 60000
+#define HAS_VIEWS "view-endpoints-supported"
 #define ANY_SCHEMA                                                                                 \
     "{\"type\":\"struct\",\"schema-id\":0,\"fields\":[{\"id\":1,\"name\":\"a\",\"type\":\"int\","  \
     "\"required\":false}]}"
@@ -49,6 +50,9 @@ static int configure(struct ei_external *x, struct ei_error *e) {
     add_settings(x, ei_doc_options(x->arena, r.reply, "defaults"));
     add_settings(x, own);
     add_settings(x, ei_doc_options(x->arena, r.reply, "overrides"));
+    if (ei_doc_has_text(r.reply, "endpoints",
+                        "GET /v1/{prefix}/namespaces/{namespace}/views/{view}"))
+        EI_LIST_ADD(x->arena, &x->settings, ((struct ei_option){HAS_VIEWS, "true"}));
     x->configured = true;
     return 0;
 }
@@ -93,6 +97,44 @@ static const char *table_path(const struct ei_external *x, struct ei_table_name 
     return ei_arena_printf(x->arena, "/tables/%s%s", ei_external_escape(x, name.name), query);
 }
 
+/* ---- views ---- */
+
+static const char *view_path(const struct ei_external *x, struct ei_table_name name) {
+    return ei_arena_printf(x->arena, "/views/%s", ei_external_escape(x, name.name));
+}
+
+/* Was this request about a table that the server lacks, so that a view may have the name? */
+static bool may_be_view(const struct ei_external *x, const struct ei_external_request *r) {
+    return r->status == 404 && ei_external_is(x, HAS_VIEWS, "true");
+}
+
+static int get_view(struct ei_external *x, struct ei_table_name name,
+                    struct ei_table_definition **out, struct ei_error *e) {
+    struct ei_external_request r = {"GET", view_path(x, name)};
+    if (call(x, name.database, &r, e) != 0)
+        return r.status == 404 ? 0 : -1;
+    *out = ei_external_define(x, name.database, name.name);
+    return ei_rest_view_read(x->arena, ei_doc_get(r.reply, "metadata"), *out, e);
+}
+
+static int store_view(struct ei_external *x, const struct ei_catalog_change *change,
+                      struct ei_error *e) {
+    const struct ei_table_name name = change->name;
+    struct ei_external_request old = {"GET", view_path(x, name)};
+    json_object *body = ei_external_object(x);
+    bool replaces = change->revision != 0;
+    if (configure(x, e) != 0)
+        return -1;
+    if (!ei_external_is(x, HAS_VIEWS, "true"))
+        return ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
+                          "the server has no endpoints for views");
+    if ((replaces && call(x, name.database, &old, e) != 0) ||
+        ei_rest_view_write(x->arena, change->definition, ei_doc_get(old.reply, "metadata"), body,
+                           e) != 0)
+        return -1;
+    return post(x, name.database, replaces ? view_path(x, name) : "/views", body, e);
+}
+
 /* ---- tables ---- */
 
 /* Of the storage credentials, those with the longest prefix count. */
@@ -135,7 +177,7 @@ static int get_table(struct ei_external *x, struct ei_table_name name,
                      struct ei_table_definition **out, struct ei_error *e) {
     struct ei_external_request r = {"GET", table_path(x, name, "?snapshots=refs")};
     if (call(x, name.database, &r, e) != 0)
-        return r.status == 404 ? 0 : -1;
+        return may_be_view(x, &r) ? get_view(x, name, out, e) : r.status == 404 ? 0 : -1;
     struct ei_table_definition *d = *out = ei_external_define(x, name.database, name.name);
     if ((d->source = ei_catalog_path(x->arena, ei_doc_text(r.reply, "metadata-location"))) == NULL)
         return ei_fail(e, EI_IO, "the server names no metadata file for %s", d->key);
@@ -178,26 +220,33 @@ static void put_identifier(json_object *out, struct ei_table_name name) {
     ei_doc_set_text(out, "name", name.name);
 }
 
+static int drop_table(struct ei_external *x, struct ei_table_name name, bool purges,
+                      struct ei_error *e) {
+    struct ei_external_request table = {"DELETE",
+                                        table_path(x, name, purges ? "?purgeRequested=true" : "")},
+                               view = {"DELETE", view_path(x, name)};
+    int rc = call(x, name.database, &table, e);
+    return may_be_view(x, &table) ? call(x, name.database, &view, e) : rc;
+}
+
 static int change_table(struct ei_external *x, const struct ei_catalog_change *change,
                         struct ei_error *e) {
     const struct ei_table_definition *d = change->definition;
     const struct ei_table_name name = change->name;
     json_object *body = ei_external_object(x);
     if (d == NULL)
-        return call(x, name.database,
-                    &(struct ei_external_request){
-                        "DELETE", table_path(x, name, change->purge ? "?purgeRequested=true" : "")},
-                    e);
+        return drop_table(x, name, change->purge, e);
     if (change->old_name.name != NULL) {
         put_identifier(ei_doc_object(body, "source"), change->old_name);
         put_identifier(ei_doc_object(body, "destination"), name);
-        return post(x, NULL, "/tables/rename", body, e);
+        return post(x, NULL, d->kind == EI_DEFINITION_VIEW ? "/views/rename" : "/tables/rename",
+                    body, e);
     }
+    if (d->kind == EI_DEFINITION_VIEW)
+        return store_view(x, change, e);
     if (change->revision != 0 || !ei_definition_has_snapshots(d))
-        return ei_external_unsupported(x,
-                                       change->revision != 0 ? "this change of a table"
-                                                             : "a view or a table of plain files",
-                                       e);
+        return ei_external_unsupported(
+            x, change->revision != 0 ? "this change of a table" : "a table of plain files", e);
     ei_doc_set_text(body, "name", name.name);
     ei_doc_set_text(body, "metadata-location", ei_catalog_uri(x->arena, d->source));
     return post(x, name.database, "/register", body, e);
@@ -248,14 +297,14 @@ static int change_database(struct ei_external *x, const struct ei_catalog_change
 }
 
 /* An empty pageToken asks for pages. The parameters are sorted, for SigV4. */
-static int list(struct ei_external *x, const struct ei_catalog_listing *l,
-                struct ei_catalog_page *out, struct ei_error *e) {
+static int list_page(struct ei_external *x, const char *what, const struct ei_catalog_listing *l,
+                     struct ei_catalog_page *out, struct ei_error *e) {
     bool tables = l->space == EI_CATALOG_TABLES, nested = !tables && l->database != NULL;
     if (configure(x, e) != 0)
         return -1;
     const char *size = ei_external_setting(x, "rest-page-size", NULL);
     struct ei_external_request r = {
-        "GET", ei_arena_printf(x->arena, "/%s?%spageToken=%s%s%s", tables ? "tables" : "namespaces",
+        "GET", ei_arena_printf(x->arena, "/%s?%spageToken=%s%s%s", what,
                                size != NULL ? ei_arena_printf(x->arena, "pageSize=%s&",
                                                               ei_external_escape(x, size))
                                             : "",
@@ -263,8 +312,12 @@ static int list(struct ei_external *x, const struct ei_catalog_listing *l,
                                nested ? "&parent=" : "", nested ? in_url(x, l->database) : "")};
     if (call(x, tables ? l->database : NULL, &r, e) != 0)
         return -1;
-    EI_DOC_EACH(table, r.reply, "identifiers")
-        EI_LIST_ADD(x->arena, out, ei_external_define(x, l->database, ei_doc_text(table, "name")));
+    EI_DOC_EACH(table, r.reply, "identifiers") {
+        struct ei_table_definition *d =
+            ei_external_define(x, l->database, ei_doc_text(table, "name"));
+        d->kind = strcmp(what, "views") == 0 ? EI_DEFINITION_VIEW : d->kind;
+        EI_LIST_ADD(x->arena, out, d);
+    }
     EI_DOC_EACH(levels, r.reply, "namespaces") {
         const char *name = "";
         EI_DOC_EACH(level, levels, "")
@@ -274,6 +327,21 @@ static int list(struct ei_external *x, const struct ei_catalog_listing *l,
     }
     out->next = ei_doc_optional(x->arena, r.reply, "next-page-token");
     return 0;
+}
+
+/* The views follow the last page of tables. A user may lack the privilege to list them. */
+static int list(struct ei_external *x, const struct ei_catalog_listing *l,
+                struct ei_catalog_page *out, struct ei_error *e) {
+    struct ei_catalog_listing views = {l->space, l->database};
+    bool tables = l->space == EI_CATALOG_TABLES;
+    int rc = list_page(x, tables ? "tables" : "namespaces", l, out, e);
+    if (rc != 0 || !tables || out->next != NULL || !ei_external_is(x, HAS_VIEWS, "true"))
+        return rc;
+    do
+        rc = list_page(x, "views", &views, out, e);
+    while (rc == 0 && (views.token = out->next) != NULL);
+    out->next = NULL;
+    return rc == 0 || e->code == EI_DENIED ? 0 : -1;
 }
 
 const struct ei_external_kind ei_catalog_rest = {.type = "rest",
