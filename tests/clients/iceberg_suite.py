@@ -1,10 +1,10 @@
 """Runs pyiceberg's integration tests that use Spark, with Eider in Spark's place.
 
 iceberg_suite.py SOURCE [PYTEST_OPTION...], where SOURCE is a checkout of github.com/apache/iceberg-python. Its tests
-use fixed ports, so run this in a network namespace. PYTHONPATH must have pytest, pytest-lazy-fixtures, pytest-mock,
-boto3, moto, sqlalchemy and thrift."""
+use fixed ports, so run this in a network namespace. catalogs/setup.sh installs what they import."""
 import contextlib
 import functools
+import glob
 import os
 import runpy
 import sys
@@ -65,6 +65,8 @@ def run_suite(options, provision=True):
 
 if __name__ == "__main__":
     enter_client_python()
+    sys.path += [catalog_servers.BUILD + "/extras", catalog_servers.BUILD + "/suite",
+                 *glob.glob(catalog_servers.BUILD + "/python/lib/*/site-packages")]
     os.chdir(sys.argv[1])
     with servers():
         status = run_suite(sys.argv[2:])

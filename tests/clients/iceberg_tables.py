@@ -11,6 +11,10 @@ from harness import temporary
 from spark_session import enter_client_python, main
 
 CLUSTER = None
+# Tables of that checkout that must fail, and with which words.
+REFUSED = {"case_sensitive_names": "differ only in case",
+           "generated_bounds": "s3://fake-bucket/",  # it has only metadata
+           "map_stats": "is missing"}  # its metadata names the absolute paths of another machine
 
 
 def differences(path, file):
@@ -44,7 +48,7 @@ def test_tables():
         try:
             found = list(differences(path, file))
         except AssertionError as error:
-            found = [str(error)[-400:]]
+            found = [] if REFUSED.get(os.path.basename(path), "\0") in str(error) else [str(error)[-400:]]
         wrong += bool(found)
         print(*(f"  WRONG {path}: {line}\n" for line in found), end="", flush=True)
     print(f"  {len(latest) - wrong} of {len(latest)} tables")

@@ -15,3 +15,7 @@ done
 # What pyiceberg needs to talk to Hive and Glue.
 [ -d "$build/extras" ] || "$build/python/bin/pip" -q install --no-compile --target "$build/extras" thrift boto3 ||
     echo "clients: thrift and boto3 cannot be installed" >&2
+# What pyiceberg's own tests import, for iceberg_suite.py.
+[ -d "$build/suite" ] ||
+    "$build/python/bin/pip" -q install --no-compile --target "$build/suite" pytest==9.2.0 pytest-lazy-fixtures pytest-mock \
+        sqlalchemy || echo "clients: the packages of pyiceberg's tests cannot be installed" >&2
