@@ -243,16 +243,18 @@ static const char *hadoop_name(const char *key) {
 bool ei_catalog_is_spark_setting(const char *key) {
     return matches(SPARK "*|spark.sql.warehouse.dir|hive.metastore.*|metastore.*|iceberg.*hive.*|"
                          "aws.region|aws.glue.*|"
-                         "spark.sql.parquet.*|spark.sql.files.*",
+                         "spark.sql.parquet.*|spark.sql.files.*|spark.sql.catalogImplementation",
                    hadoop_name(key));
 }
 
+/* As in Spark, a name with the prefix spark.hadoop. counts least. */
 static const char *spark_value(struct ei_options spark, const char *key) {
-    for (size_t i = 0; i < spark.count; i++)
-        if (strcasecmp(hadoop_name(spark.items[i].key), key) == 0 &&
-            spark.items[i].value[0] != '\0')
-            return spark.items[i].value;
-    return NULL;
+    const char *value = NULL;
+    for (const struct ei_option *o = spark.items; o < spark.items + spark.count; o++)
+        if (strcasecmp(hadoop_name(o->key), key) == 0 && o->value[0] != '\0' &&
+            (value == NULL || after(o->key, "spark.hadoop.") == NULL))
+            value = o->value;
+    return value;
 }
 
 static const char *translated(const struct ei_option *table, size_t count, const char *text) {
@@ -297,6 +299,9 @@ static int inherit(struct ei_arena *a, struct ei_options spark, struct ei_option
 static int of_metastore(struct ei_arena *a, struct ei_options spark, struct ei_options *out,
                         struct ei_error *e) {
     const char *factory = spark_value(spark, "hive.metastore.client.factory.class");
+    const char *kind = spark_value(spark, "spark.sql.catalogImplementation");
+    if (kind != NULL && matches("in-memory", kind))
+        return 0;
     if (factory != NULL && !matches("*.AWSGlueDataCatalogHiveClientFactory", factory))
         return ei_fail(
             e, EI_UNSUPPORTED,
