@@ -335,8 +335,12 @@ static int add_arguments(struct ei_cli *c, struct json_object *body) {
         json_object_array_add(argv, json_object_new_string(c->argv[i]));
     json_object_object_add(body, "argv", argv);
     free(program);
+    const char *ending = strrchr(c->argv[0], '.');
     if (lies_here && access(c->argv[0], X_OK) != 0)
-        return ei_cli_usage("%s is not executable: run `chmod +x %s`", c->argv[0], c->argv[0]);
+        return ei_cli_usage("%s is not executable: run `chmod +x %s`%s", c->argv[0], c->argv[0],
+                            ending != NULL && strcmp(ending, ".py") == 0
+                                ? ", or use spark-submit for a PySpark program"
+                                : "");
     for (int i = 0; i < c->argc; i++)
         if (!ei_utf8_valid(c->argv[i], strlen(c->argv[i])))
             return ei_cli_usage(

@@ -10,15 +10,19 @@
 
 #define FIRST "eider> "
 #define MORE "   ... "
+#define HELP "End a statement with a semicolon. Ctrl-C cancels it, and exit or Ctrl-D leaves.\n"
+#define EXAMPLES "  SHOW TABLES;\n  DESCRIBE orders;\n  SELECT * FROM 'data/*.parquet' LIMIT 10;\n"
 
 /* libedit's, loaded here only: no other command and no daemon needs it. Without it lines are read
  * as the terminal gives them. */
 static char *(*edit_line)(const char *prompt);
 static int (*remember_line)(const char *line);
 
-static void load_editing(void) {
+static void begin(void) {
     static bool tried;
     void *library = tried ? NULL : dlopen("libedit.so.2", RTLD_NOW | RTLD_LOCAL);
+    if (!tried)
+        (void)fputs(HELP, stdout);
     tried = true;
     if (library == NULL)
         return;
@@ -56,18 +60,19 @@ static bool is_complete(const char *p) {
     return true;
 }
 
-static bool is_end(const char *line) {
-    static const char *const WORDS[] = {"exit", "quit", ".exit", ".quit", "\\q"};
-    for (size_t i = 0; i < sizeof WORDS / sizeof WORDS[0]; i++) {
+static bool is_one_of(const char *line, const char *const *words) {
+    for (; *words != NULL; words++) {
         const char *p = ei_sql_space(line);
-        if (ei_sql_take(&p, WORDS[i]) && ei_sql_end(p))
+        if (ei_sql_take(&p, *words) && ei_sql_end(p))
             return true;
     }
     return false;
 }
 
 enum ei_prompt ei_prompt_read(struct ei_buf *sql) {
-    load_editing();
+    static const char *const LEAVING[] = {"exit", "quit", ".exit", ".quit", "\\q", NULL};
+    static const char *const ASKING[] = {"help", ".help", "?", "\\?", NULL};
+    begin();
     ei_buf_clear(sql);
     for (;;) {
         char *line = read_line(sql->len == 0 ? FIRST : MORE);
@@ -76,7 +81,11 @@ enum ei_prompt ei_prompt_read(struct ei_buf *sql) {
             (void)putchar('\n'); /* what comes next does not stand behind the prompt */
             return interrupted ? EI_PROMPT_INTERRUPTED : EI_PROMPT_END;
         }
-        bool end = sql->len == 0 && is_end(line), empty = *ei_sql_space(line) == '\0';
+        bool end = sql->len == 0 && is_one_of(line, LEAVING);
+        bool asks = sql->len == 0 && is_one_of(line, ASKING);
+        bool empty = asks || *ei_sql_space(line) == '\0';
+        if (asks)
+            (void)fputs(HELP EXAMPLES, stdout);
         if (!empty && remember_line != NULL)
             (void)remember_line(line);
         if (!empty || sql->len > 0)

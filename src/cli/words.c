@@ -1,5 +1,6 @@
 #include "cli/words.h"
 #include "foundation/base/mem.h"
+#include "foundation/base/spelling.h"
 #include "cli/help.h"
 #include "foundation/http/join.h"
 
@@ -92,28 +93,6 @@ bool ei_choice_next(const char **at, const char **word, size_t *len) {
 
 /* ---- the nearest word ---- */
 
-/* How many letters to add, drop, replace or swap with the next one. Both at most LONGEST long. */
-static unsigned distance(const char *a, size_t n, const char *b, size_t m) {
-    unsigned rows[3][LONGEST + 1];
-    unsigned *before = rows[0], *last = rows[1], *row = rows[2];
-    for (size_t j = 0; j <= m; j++)
-        last[j] = before[j] = (unsigned)j;
-    for (size_t i = 1; i <= n; i++) {
-        row[0] = (unsigned)i;
-        for (size_t j = 1; j <= m; j++) {
-            unsigned least = EI_MIN(last[j], row[j - 1]) + 1;
-            row[j] = EI_MIN(least, last[j - 1] + (a[i - 1] != b[j - 1]));
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                row[j] = EI_MIN(row[j], before[j - 2] + 1);
-        }
-        unsigned *oldest = before;
-        before = last;
-        last = row;
-        row = oldest;
-    }
-    return last[m];
-}
-
 struct nearest {
     const char *typed, *best; /* best: what belongs to the nearest word, or NULL */
     size_t best_len;
@@ -132,7 +111,7 @@ static void consider(struct nearest *n, const char *word, size_t len, const char
     if (typed > LONGEST || len > LONGEST)
         return;
     bool begins = typed > 1 && typed < len && memcmp(word, n->typed, typed) == 0;
-    unsigned d = begins ? 1 : distance(n->typed, typed, word, len);
+    unsigned d = begins ? 1 : (unsigned)ei_edit_distance(n->typed, typed, word, len, true);
     if (d < n->least) {
         n->least = d;
         n->best = means;
@@ -185,6 +164,31 @@ static struct nearest nearest_word(const char *typed) {
     return n;
 }
 
+/* Answers a word that other tools use; 0 if it is none. `second` may be NULL. */
+static int known_elsewhere(const char *first, const char *second) {
+    static const struct {
+        const char *first, *second, *means; /* means NULL: a command of PySpark */
+    } WORDS[] = {
+        {"start", NULL, "up"},        {"stop", NULL, "down"},        {"shell", NULL, "sql"},
+        {"kill", NULL, "job cancel"}, {"job", "kill", "job cancel"}, {"job", "stop", "job cancel"},
+        {"ps", NULL, "job list"},     {"login", NULL, "connect"},    {"spark-submit", NULL, NULL},
+        {"spark", "submit", NULL},    {"spark-sql", NULL, NULL},     {"spark", "sql", NULL},
+        {"pyspark", NULL, NULL},      {"spark", "shell", NULL}};
+    for (size_t i = 0; i < EI_ARRAY_LEN(WORDS); i++) {
+        bool pair = WORDS[i].second != NULL;
+        if (strcmp(WORDS[i].first, first) != 0 ||
+            (pair && (second == NULL || strcmp(WORDS[i].second, second) != 0)))
+            continue;
+        if (WORDS[i].means == NULL)
+            return ei_cli_usage(
+                "spark-submit, spark-sql and pyspark are commands of their own: "
+                "`pip install 'eider[spark]'` or `eider spark home DIR` gives them");
+        return ei_cli_usage("there is no command '%s%s%s'; did you mean '%s'?", first,
+                            pair ? " " : "", pair ? second : "", WORDS[i].means);
+    }
+    return 0;
+}
+
 static int unknown_verb(const char *noun, const char *verb, const char *verbs) {
     const char *best = verb != NULL ? nearest_pair(noun, verb) : NULL;
     if (best != NULL)
@@ -202,6 +206,8 @@ int ei_command_unknown(int argc, char **argv) {
         return 0;
     const char *second = argc > 1 && argv[1][0] != '-' ? argv[1] : NULL;
     struct ei_buf verbs = {0};
+    if (known_elsewhere(argv[0], second) != 0)
+        return 2;
     if (ei_verbs_of(argv[0], &verbs)) {
         int code = unknown_verb(argv[0], second, verbs.data);
         ei_buf_release(&verbs);
@@ -241,6 +247,8 @@ int ei_option_unknown(const struct ei_command *command, const char *typed) {
 
 int ei_argument_unknown(const struct ei_command *command, const char *typed) {
     struct ei_buf verbs = {0};
+    if (known_elsewhere(command->name, typed) != 0)
+        return 2;
     bool is_noun = command->max_arguments == 0 && ei_verbs_of(command->name, &verbs);
     ei_buf_release(&verbs);
     const char *best = is_noun ? nearest_pair(command->name, typed) : NULL;

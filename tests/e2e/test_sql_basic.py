@@ -68,6 +68,7 @@ def test_prompt():
     wait_until(lambda: CLUSTER.status()["jobs"]["running"] == 1, 20, "the query runs")
     os.write(terminal, b"\x03")
     until(b"eider: interrupted: the query was cancelled")
+    say(b"help\n", b"SHOW TABLES;")
     say(b"SELECT 6 * 7;\n", b"42")
     say(b"exit\n")
     assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == 0

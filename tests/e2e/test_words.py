@@ -75,11 +75,15 @@ def test_typing_errors_suggest_the_right_word():
              ("cancel 5", "'job cancel'"), ("master lst", "'master list'"), ("help job shwo", "'job show'"),
              ("sql --qeue x 1", "'--queue'"), ("sql -queue x 1", "'--queue'"), ("--dat-dir x sql", "'--data-dir'"),
              ("job list --state runing", "'running'"), ("job list -o jsn", "'json'"), ("auth policy opne", "'open'"),
-             ("completion bsh", "'bash'"))
+             ("completion bsh", "'bash'"), ("start", "'up'"), ("stop", "'down'"), ("job kill 5", "'job cancel'"))
     for typed, right in cases:
         done = run([EIDER, *typed.split()])
         assert done.returncode == 2 and done.stderr.endswith(f"; did you mean {right}?\n"), (typed, done.stderr)
         assert done.stderr.count("\n") == 1 and done.stdout == "", (typed, done.stderr)
+    for typed, hint in (("spark submit", "commands of their own"), ("spark-submit a.py", "commands of their own"),
+                        ("sql q.sql", "`-f q.sql`")):
+        done = run([EIDER, *typed.split()])
+        assert done.returncode == 2 and hint in done.stderr, (typed, done.stderr)
     for noun in ("job --help", "queue -h", "help kv"):
         done = run([EIDER, *noun.split()])
         assert done.returncode == 0 and done.stderr == "" and "explains one of them" in done.stdout, (noun, done.stderr)

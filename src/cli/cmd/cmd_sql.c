@@ -58,6 +58,11 @@ int ei_cli_read_sql(struct ei_cli *c, struct ei_buf *sql, struct ei_error *e) {
     if (file != NULL && c->argc > 0)
         return ei_fail(e, EI_USAGE, "give the SQL as an argument or with --file, not both");
     if (c->argc > 0 && strcmp(c->argv[0], "-") != 0) {
+        const char *ending = strrchr(c->argv[0], '.');
+        if (ending != NULL && strcasecmp(ending, ".sql") == 0 &&
+            strpbrk(c->argv[0], " \t\n") == NULL)
+            return ei_fail(e, EI_USAGE, "to run the statements of a file, write `-f %s`",
+                           c->argv[0]);
         ei_buf_puts(sql, c->argv[0]);
         return ei_cli_clean_text("the SQL", sql, e);
     }

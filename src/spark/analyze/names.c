@@ -3,27 +3,17 @@
  *
  * The functions that look somewhere return 0 with *out, 1 if it is not there, or -1. */
 #include "foundation/base/mem.h"
+#include "foundation/base/spelling.h"
 #include "spark/analyze/internal.h"
 
 #include <string.h>
 
-enum { QUALIFIER_PARTS_MAX = 3, SUGGESTIONS = 5, COMPARED_BYTES = 64 };
+enum { QUALIFIER_PARTS_MAX = 3, SUGGESTIONS = 5 };
 
 /* ---- errors ---- */
 
 static size_t edit_distance(const char *a, const char *b) {
-    size_t row[COMPARED_BYTES + 1], length = strnlen(b, COMPARED_BYTES);
-    for (size_t j = 0; j <= length; j++)
-        row[j] = j;
-    for (size_t i = 0; i < COMPARED_BYTES && a[i] != '\0'; i++) {
-        size_t diagonal = row[0]++;
-        for (size_t j = 1; j <= length; j++) {
-            size_t replaced = diagonal + (a[i] != b[j - 1]);
-            diagonal = row[j];
-            row[j] = EI_MIN(replaced, EI_MIN(row[j], row[j - 1]) + 1);
-        }
-    }
-    return row[length];
+    return ei_edit_distance(a, strlen(a), b, strlen(b), false);
 }
 
 static const char *qualified_name(struct ei_compiler *c, const struct ei_attribute *column) {

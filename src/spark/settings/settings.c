@@ -1,6 +1,7 @@
 /* Spark's settings. An unlisted setting that begins with SQL or DELTA is refused. Any other one is
  * kept: it is Hadoop's (hadoop.c), describes Spark's processes, or is the program's own. */
 #include "spark/settings/settings.h"
+#include "foundation/base/spelling.h"
 #include "foundation/base/mem.h"
 
 #include <ctype.h>
@@ -8,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#define TYPING_ERRORS_MAX 3
 #define SQL "spark.sql."
 #define DELTA "spark.databricks.delta."
 #define EXTENSIONS                                                                                 \
@@ -405,6 +407,23 @@ static bool are_built_in(const char *extensions) {
     return all;
 }
 
+static int unknown(const char *name, struct ei_spark_fail *f) {
+    const char *nearest = NULL;
+    size_t least = TYPING_ERRORS_MAX + 1;
+    for (size_t i = 0; i < EI_ARRAY_LEN(SETTINGS); i++) {
+        const char *known = SETTINGS[i].name;
+        size_t distance = ei_edit_distance(name, strlen(name), known, strlen(known), true);
+        if (distance < least && strchr(known, '*') == NULL) {
+            least = distance;
+            nearest = known;
+        }
+    }
+    return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
+                         "The setting %.200s is not supported, and could change results: %s%s%s",
+                         name, nearest != NULL ? "did you mean " : "remove it",
+                         nearest != NULL ? nearest : "", nearest != NULL ? "?" : "");
+}
+
 int ei_spark_setting_check(const char *name, const char *value, struct ei_spark_fail *f) {
     if (strcmp(name, SQL "extensions") == 0 && !are_built_in(value))
         return ei_spark_fail(
@@ -417,10 +436,7 @@ int ei_spark_setting_check(const char *name, const char *value, struct ei_spark_
             "%s must be a size such as 512m or 4g, or 0 for no limit, not \"%.100s\"", name, value);
     const struct setting *s = find(name);
     if (s == NULL && (matches(SQL "*", name) || matches(DELTA "*", name)))
-        return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
-                             "The setting %.200s is not supported, and could change results: "
-                             "remove it (docs/reference/spark-settings.md lists the accepted ones)",
-                             name);
+        return unknown(name, f);
     if (s == NULL || s->others == NULL || is_among(s->initial, value) || is_among(s->others, value))
         return 0;
     return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED, "%s can only be %s%s%s, not \"%.100s\"",
