@@ -13,6 +13,7 @@ import argparse
 import base64
 import hashlib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -20,7 +21,7 @@ import sys
 import tarfile
 import tempfile
 import zipfile
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Dict, List, Optional
 
 from link import link, needs
 
@@ -33,9 +34,19 @@ Version: {version}
 Summary: A cluster engine for PySpark, SQL and batch jobs, with no JVM
 License: Apache-2.0
 Requires-Python: >=3.7
+Provides-Extra: spark
+Requires-Dist: {default} ; extra == "spark"
 Description-Content-Type: text/markdown
 
 {readme}"""
+DEFAULT_METADATA = """Metadata-Version: 2.1
+Name: eider-spark
+Version: {version}
+Summary: Makes Eider the Spark of a Python environment
+License: Apache-2.0
+Requires-Dist: pyspark[connect]>=3.5
+Requires-Dist: pandas<3
+"""
 WHEEL = """Wheel-Version: 1.0
 Generator: eider_build
 Root-Is-Purelib: false
@@ -118,35 +129,60 @@ def tag_of(prefix: str) -> str:
     return "py3-none-manylinux_{}_{}_{}".format(*newest, os.uname().machine)
 
 
-def pack(prefix: str, directory: str) -> str:
-    """Writes the wheel and returns its name."""
-    name, tag = f"eider-{version()}", tag_of(prefix)
-    info = f"{name}.dist-info"
-    members: List[Tuple[str, str]] = []
-    for path in files_below(prefix):
-        kind = "scripts/eider" if path == "bin/eider" else f"data/{path}"
-        members.append((f"{name}.data/{kind}", os.path.join(prefix, path)))
-    members.append(("eider/__init__.py", os.path.join(ROOT, "python", "eider.py")))
-    spark = os.path.join(ROOT, "python", "eider_spark")
-    members += [(f"eider_spark/{file}", os.path.join(spark, file))
-                for file in files_below(spark) if file.endswith(".py")]
-    texts = {"eider/py.typed": "", f"{info}/WHEEL": WHEEL.format(tag=tag),
-             f"{info}/METADATA": METADATA.format(version=version(), readme=read("README.md"))}
-    record = []
-    with zipfile.ZipFile(os.path.join(directory, f"{name}-{tag}.whl"), "w", zipfile.ZIP_DEFLATED) as wheel:
-        def add(member: str, data: bytes, mode: int = 0o644) -> None:
+def write_wheel(directory: str, name: str, tag: str, metadata: str, members: Dict[str, bytes]) -> str:
+    """Returns the name of the file."""
+    info, file, record = f"{name}.dist-info", f"{name}-{tag}.whl", []
+    members = {**members, f"{info}/WHEEL": WHEEL.format(tag=tag).encode(), f"{info}/METADATA": metadata.encode()}
+    for member, data in members.items():
+        digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip("=")
+        record.append(f"{member},sha256={digest},{len(data)}\n")
+    members[f"{info}/RECORD"] = "".join(record + [f"{info}/RECORD,,\n"]).encode()
+    with zipfile.ZipFile(os.path.join(directory, file), "w") as wheel:
+        for member, data in members.items():
+            mode = 0o755 if os.path.basename(os.path.dirname(member)) in ("scripts", "bin") else 0o644
             entry = zipfile.ZipInfo(member, (1980, 1, 1, 0, 0, 0))
             entry.external_attr, entry.compress_type = (0o100000 | mode) << 16, zipfile.ZIP_DEFLATED
             wheel.writestr(entry, data)
-            digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip("=")
-            record.append(f"{member},sha256={digest},{len(data)}\n")
-        for member, path in members:
-            with open(path, "rb") as file:
-                add(member, file.read(), 0o755 if member.endswith("scripts/eider") else 0o644)
-        for member, text in texts.items():
-            add(member, text.encode())
-        add(f"{info}/RECORD", "".join(record + [f"{info}/RECORD,,\n"]).encode())
-    return f"{name}-{tag}.whl"
+    return file
+
+
+def content(*path: str) -> bytes:
+    return pathlib.Path(ROOT, *path).read_bytes()
+
+
+def default_version() -> str:
+    """No index accepts a local version, so pip cannot take a stranger's package for this one."""
+    return f"{version()}+default"
+
+
+def default_members() -> Dict[str, bytes]:
+    package = "eider_spark_default"
+    launcher = content("python", package, "bin", "launch.sh")
+    return {f"{package}.pth": f"import {package}\n".encode(),
+            f"{package}/__init__.py": content("python", package, "__init__.py"),
+            **{f"{package}/bin/{name}": launcher for name in ("spark-class", "spark-submit", "load-spark-env.sh")}}
+
+
+def pack_default(directory: str) -> str:
+    """The wheel behind the extra `spark`. An extra can only name packages, and this choice needs a file."""
+    return write_wheel(directory, f"eider_spark-{default_version()}", "py3-none-any",
+                       DEFAULT_METADATA.format(version=default_version()), default_members())
+
+
+def metadata(default_wheel: Optional[str] = None) -> str:
+    default = f"@ {pathlib.Path(default_wheel).as_uri()}" if default_wheel else f"=={default_version()}"
+    return METADATA.format(version=version(), readme=read("README.md"), default=f"eider-spark {default}")
+
+
+def pack(prefix: str, directory: str, default_wheel: Optional[str] = None) -> str:
+    """Writes the wheel and returns its name."""
+    name = f"eider-{version()}"
+    members = {f"{name}.data/" + ("scripts/eider" if path == "bin/eider" else f"data/{path}"): content(prefix, path)
+               for path in files_below(prefix)}
+    members.update({"eider/__init__.py": content("python", "eider.py"), "eider/py.typed": b""})
+    spark = os.path.join(ROOT, "python", "eider_spark")
+    members.update({f"eider_spark/{file}": content(spark, file) for file in files_below(spark) if file.endswith(".py")})
+    return write_wheel(directory, name, tag_of(prefix), metadata(default_wheel), members)
 
 
 def pack_tar(prefix: str, directory: str) -> str:
@@ -177,7 +213,8 @@ def build_wheel(wheel_directory: str, config_settings: Settings = None,
     with tempfile.TemporaryDirectory() as scratch:
         prefix = os.path.join(scratch, "prefix")
         stage(prefix, (config_settings or {}).get("libc"))
-        return pack(prefix, wheel_directory)
+        build = os.path.join(ROOT, "build")
+        return pack(prefix, wheel_directory, os.path.join(build, pack_default(build)))
 
 
 def build_sdist(sdist_directory: str, config_settings: Settings = None) -> str:
@@ -186,7 +223,7 @@ def build_sdist(sdist_directory: str, config_settings: Settings = None) -> str:
     with tempfile.TemporaryDirectory() as scratch, \
             tarfile.open(os.path.join(sdist_directory, f"{name}.tar.gz"), "w:gz", format=tarfile.PAX_FORMAT) as archive:
         with open(os.path.join(scratch, "PKG-INFO"), "w", encoding="utf-8") as file:
-            file.write(METADATA.format(version=version(), readme=read("README.md")))
+            file.write(metadata())
         archive.add(file.name, f"{name}/PKG-INFO")
         for path in project_files():
             archive.add(os.path.join(ROOT, path), f"{name}/{path}", recursive=False)
@@ -202,7 +239,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as scratch:
         prefix = os.path.join(scratch, "prefix")
         stage(prefix, options.libc)
-        for file in (pack(prefix, options.directory), pack_tar(prefix, options.directory)):
+        for file in (pack(prefix, options.directory), pack_default(options.directory),
+                     pack_tar(prefix, options.directory)):
             print(os.path.join(options.directory, file))
     return 0
 

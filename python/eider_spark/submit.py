@@ -1,4 +1,4 @@
-"""The commands spark-submit and pyspark."""
+"""The commands spark-submit, pyspark and spark-sql."""
 from __future__ import annotations
 
 import argparse
@@ -11,15 +11,16 @@ import os
 import re
 import shlex
 import shutil
+import subprocess
 import sys
 from typing import Any, NoReturn
 
-from .base import settings
-from .base.cluster import ClusterError, eider
+from .base import cluster, engine, settings
+from .base.cluster import ClusterError
 
 # flag -> (setting, help)
 _FLAGS = {
-    "--master": ("spark.master", "local[*], local[N], yarn or spark://HOST:PORT: each means the Eider cluster"),
+    "--master": ("spark.master", "local[*] or local[N]; yarn, spark://... and k8s://... mean the Eider cluster"),
     "--remote": ("spark.remote", "address of Spark Connect, for DataFrames"),
     "--deploy-mode": ("spark.submit.deployMode", "client (the default), or cluster: the driver runs on a worker"),
     "--name": ("spark.app.name", "name of the application"),
@@ -44,6 +45,8 @@ _BUILT_IN = re.compile(r"(mysql-connector(-java|-j)?|mariadb-java-client|postgre
                        r"|delta-(spark|core|storage)|iceberg-(spark-runtime|aws-bundle)|unitycatalog-spark|hadoop-aws"
                        r"|aws-java-sdk-bundle|spark-xml)"
                        r"([-_]\d.*|\.jar)?")
+_PLAIN_VALUES = ("--conf", "-c", "--properties-file", "-f", "-i", "--database", "--define", "-d", "--hivevar",
+                 "--hiveconf")
 _NO_JAVA = "Eider runs Python programs and has no JVM"
 _REFUSED = {
     "--class": _NO_JAVA, "--exclude-packages": _NO_JAVA, "--repositories": _NO_JAVA, "--driver-library-path": _NO_JAVA,
@@ -63,6 +66,17 @@ class _Parser(argparse.ArgumentParser):
         _fail(self.prog, f"{message}; `{self.prog} --help` lists the options")
 
 
+def _add_sql_options(parser: _Parser) -> None:
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("-e", dest="sql", metavar="SQL", help="run these statements")
+    source.add_argument("-f", dest="file", metavar="FILE", help="run the statements of this file")
+    parser.add_argument("-i", dest="files", action="append", default=[], metavar="FILE", help="run this file first")
+    parser.add_argument("--database", metavar="NAME", help="the current database")
+    parser.add_argument("--define", "-d", "--hivevar", "--hiveconf", dest="conf", action="append", metavar="KEY=VALUE",
+                        help="a setting, or the value of ${KEY}")
+    parser.add_argument("--silent", "-S", action="store_true", help="do not print the times")
+
+
 def _parse(command: str, words: list[str]) -> argparse.Namespace:
     parser = _Parser(command, f"{command} [options]" + (" app.py [arguments]" if command == "spark-submit" else ""),
                      allow_abbrev=False)
@@ -76,12 +90,14 @@ def _parse(command: str, words: list[str]) -> argparse.Namespace:
     parser.add_argument("--verbose", "-v", action="store_true", help="print the settings")
     parser.add_argument("--version", action="store_true", help="print the version of PySpark")
     parser.add_argument("program", nargs=argparse.REMAINDER, help=argparse.SUPPRESS)
-    takes_value = {*_FLAGS, *_REFUSED}  # a value may begin with a dash, as Java's options do
+    if command == "spark-sql":
+        _add_sql_options(parser)
+    takes_value = {*_FLAGS, *_REFUSED, "-e"}  # a value may begin with a dash, as Java's options and comments do
     at = 0
     while at + 1 < len(words) and words[at].startswith("-"):
         if words[at] in takes_value:
             words[at:at + 2] = [f"{words[at]}={words[at + 1]}"]
-        at += 2 if words[at] in ("--conf", "-c", "--properties-file") else 1
+        at += 2 if words[at] in _PLAIN_VALUES else 1
     return parser.parse_args(words)
 
 
@@ -139,6 +155,25 @@ def _warn_of_memory(command: str, conf: dict[str, str]) -> None:
               "tasks share their worker's memory (`eider up --memory-per-worker`)", file=sys.stderr)
 
 
+def _check_cluster(conf: dict[str, str]) -> None:
+    """A sentence now is better than a traceback later."""
+    if engine.needs_cluster(conf):
+        cluster.shared()
+    queue = conf.get("spark.yarn.queue")
+    if queue and not (settings.is_local(conf) and (settings.is_default() or not cluster.is_configured())):
+        names = [each["name"] for each in cluster.shared().call("masters", "GET", "/v1/queues")["queues"]]
+        if queue not in names:
+            raise ClusterError("not_found", f"there is no queue {queue}; the cluster has: {', '.join(names)}")
+
+
+def _check_python(command: str, python: str) -> None:
+    """One of another environment would start Apache Spark."""
+    path = shutil.which(python)
+    if path and os.path.dirname(path) != os.path.dirname(sys.executable) and os.path.basename(path).startswith(
+            "python") and subprocess.run([path, "-c", "import eider_spark_default"], capture_output=True).returncode:
+        _fail(command, f"the driver's Python, {python}, has no Eider: install 'eider[spark]' there", 4)
+
+
 def _become(command: str, words: list[str], environment: dict[str, str]) -> NoReturn:
     if shutil.which(words[0]) is None:
         _fail(command, f"the driver's Python, {words[0]}, is not there", 4)
@@ -157,12 +192,26 @@ def shell_names() -> dict[str, Any]:
 
 def _shell(conf: dict[str, str], python: str | None) -> None:
     conf.setdefault("spark.app.name", "PySparkShell")
+    if sys.stderr.isatty():
+        conf.setdefault("spark.ui.showConsoleProgress", "true")
     environment = settings.driver_environment(conf)
     environment["PYTHONSTARTUP"] = os.path.join(os.path.dirname(__file__), "shell.py")
     options = shlex.split(os.environ.get("PYSPARK_DRIVER_PYTHON_OPTS", ""))
     if not options and not sys.stdin.isatty():  # Python reads PYTHONSTARTUP only at a terminal
         options = ["-c", "from eider_spark.submit import read_script; read_script()"]
     _become("pyspark", [python or sys.executable, *options], environment)
+
+
+def _sql_shell(conf: dict[str, str], python: str | None, arguments: argparse.Namespace) -> None:
+    files = [path for name in arguments.files + [arguments.file] if name for path in _absolute(name)]
+    options = {"sql": arguments.sql, "files": files, "database": arguments.database, "silent": arguments.silent,
+               "reads_input": arguments.file is None}
+    conf.setdefault("spark.app.name", "SparkSQL")
+    conf.setdefault("spark.ui.showConsoleProgress", str(sys.stderr.isatty() and not arguments.silent))
+    conf.setdefault("spark.sql.cli.print.header", conf.pop("hive.cli.print.header", "false"))
+    options["variables"] = {key: conf.pop(key) for key in list(conf) if "." not in key}
+    _become("spark-sql", [python or sys.executable, "-c", "from eider_spark.sql_shell import main; main()",
+                          json.dumps(options)], settings.driver_environment(conf))
 
 
 def read_script() -> None:
@@ -176,8 +225,8 @@ def _run(command: str, arguments: argparse.Namespace) -> None:
     if arguments.verbose:
         print("".join(f"{key}={value}\n" for key, value in sorted(conf.items())), end="", file=sys.stderr)
     python = settings.driver_python(conf)
-    if command == "pyspark" and arguments.program:
-        _fail(command, "programs are run by spark-submit")
+    if command != "spark-submit" and arguments.program:
+        _fail(command, "programs are run by spark-submit" if command == "pyspark" else "give SQL with -e or -f FILE")
     if command == "spark-submit" and not arguments.program:
         _fail(command, "name the program to run: spark-submit [options] app.py [arguments]")
     if arguments.program and arguments.program[0].lower().endswith((".jar", ".r")):
@@ -186,10 +235,14 @@ def _run(command: str, arguments: argparse.Namespace) -> None:
         _fail(command, f"{sys.executable} has no PySpark: pip install 'pyspark[connect]', or set PYSPARK_PYTHON", 4)
     script = _absolute(arguments.program[0])[0] if arguments.program else ""
     if "spark.remote" not in conf and "SPARK_REMOTE" not in os.environ:
-        eider("spark", "connection")  # a sentence now is better than a traceback later
+        _check_cluster({"spark.master": os.environ.get("MASTER", settings.DEFAULT_MASTER), **conf})
+    if python is not None and settings.is_default():
+        _check_python(command, python)
     _warn_of_memory(command, conf)
     if command == "pyspark":
         _shell(conf, python)
+    if command == "spark-sql":
+        _sql_shell(conf, conf.get("spark.pyspark.python"), arguments)
     conf.setdefault("spark.app.name", os.path.basename(script))
     if conf.get("spark.submit.deployMode") == "cluster" or conf.get("spark.master") == "yarn-cluster":
         os.environ[settings.VARIABLE] = json.dumps(conf)

@@ -35,7 +35,8 @@ static const struct ei_cli_option UP_OPTIONS[] = {
     {"consul-port", 0, "N", "serve Consul's HTTP API on 127.0.0.1 (usually 8500)"},
     {"consul-tls-port", 0, "N", "serve Consul's HTTP API over TLS, on the master's address"},
     {"consul-dns-port", 0, "N", "serve Consul's DNS names on 127.0.0.1 (usually 8600)"},
-    {"spark-port", 0, "N", "Spark Connect port on 127.0.0.1 (default 15002; 0 = none)"},
+    {"spark-port", 0, "N",
+     "Spark Connect port on 127.0.0.1 (default 15002, or a free one; 0 = none)"},
     {NULL, 0, NULL, NULL},
 };
 
@@ -248,6 +249,11 @@ static const struct ei_cli_option PROGRAM_SUBMIT_OPTIONS[] = {
     {"gang", 0, "N", "N ranks that start together, and all restart when one fails"},
     {"spark", 0, NULL, "run a PySpark driver, with SPARK_REMOTE set to this cluster"},
     PROGRAM_OPTIONS,
+    {NULL, 0, NULL, NULL},
+};
+
+static const struct ei_cli_option SPARK_LOCAL_OPTIONS[] = {
+    {"cores", 0, "N", "task slots, if more than the machine has cores"},
     {NULL, 0, NULL, NULL},
 };
 

@@ -29,7 +29,7 @@ static const struct {
     {"Cluster", " up down status cluster join leave config admin "},
     {"Nodes", " node master worker gateway "},
     {"Users and queues", " user group token auth queue connect disconnect "},
-    {"Monitoring", " report doctor alert audit usage disk "},
+    {"Monitoring", " ui report doctor alert audit usage disk "},
     {"Coordination", " kv lock elect barrier "},
     {"Tools", NULL},
 };

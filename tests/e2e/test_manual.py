@@ -11,6 +11,7 @@ import sys
 import tempfile
 
 from harness import EIDER, ROOT, Cluster, client_python, main, run
+from test_local_mode import environment_with_extra
 
 SPARK_PORT = "15002"
 MARK = "@@@ next block"
@@ -21,12 +22,11 @@ make() {{ grep -q "^$1:" '{ROOT}/Makefile'; }}
 
 
 def install(prefix):
-    """The layout of `make install`. The README runs the executable from the build folder, which leads there too."""
-    for folder in ("bin", "lib/eider", "build/src"):
+    """The layout of `make install`."""
+    for folder in ("bin", "lib/eider"):
         os.makedirs(os.path.join(prefix, folder))
     shutil.copy(EIDER, os.path.join(prefix, "bin"))
     os.symlink(os.path.join(ROOT, "third_party", "duckdb-2.0", "libduckdb.so"), f"{prefix}/lib/eider/libduckdb.so")
-    os.symlink(os.path.join(prefix, "bin"), os.path.join(prefix, "build", "src", "cli"))
 
 
 def free_port():
@@ -55,7 +55,7 @@ def ends_with(output, expected):
     return re.search(r"(?:^| )" + ".*".join(map(re.escape, parts)) + "$", " ".join(output.split()))
 
 
-def follow(page, on_path):
+def follow(page, prelude=""):
     port = free_port()
     with open(os.path.join(ROOT, page), encoding="utf-8") as f:
         steps = steps_of(f.read().replace(SPARK_PORT, port))
@@ -64,11 +64,11 @@ def follow(page, on_path):
         install(home)
         with open(os.path.join(home, "settings.yaml"), "w", encoding="utf-8") as f:
             f.write(f"spark-port: {port}\n")
-        path = [os.path.dirname(client_python()), "/usr/bin", "/bin"] + ([f"{home}/bin"] if on_path else [])
+        path = [os.path.dirname(client_python()), "/usr/bin", "/bin", f"{home}/bin"]
         clean = ["env", "-i", f"HOME={home}", f"TMPDIR={home}", "PATH=" + ":".join(path), "PIP_NO_INDEX=1",
                  f"EIDER_CONFIG={home}/settings.yaml"]
         try:
-            script = PRELUDE + "".join(f"{commands}echo '{MARK}'\n" for commands, _ in steps)
+            script = PRELUDE + prelude + "".join(f"{commands}echo '{MARK}'\n" for commands, _ in steps)
             done = run([*clean, "bash", "-c", script], stdin="", timeout=120, cwd=home)
         finally:
             left = run([*clean, f"{home}/bin/eider", "down"])
@@ -81,11 +81,13 @@ def follow(page, on_path):
 
 
 def test_readme():
-    follow("README.md", on_path=False)
+    """tests/packages/test_wheel.py runs the real pip."""
+    programs = environment_with_extra() + "/bin"
+    follow("README.md", f"""pip() {{ [ "$*" = 'install .[spark]' ] && PATH={programs}:$PATH; }}\n""")
 
 
 def test_tutorial():
-    follow("docs/getting-started/tutorial.md", on_path=True)
+    follow("docs/getting-started/tutorial.md")
 
 
 def test_standard_names_work_beside_the_older_ones():

@@ -271,8 +271,8 @@ COMMANDS = {
     "service show": (READ, "anna"), "service scale": ("nnny", "anna 0"), "service restart": ("nnny", "anna"),
     "service logs": (READ, "anna"), "service rm": ("nnny", "anna"),
     "image load": HERE, "image list": (READ, ""), "image rm": HERE, "image share": HERE,  # test_pods.py
-    "spark home": HERE, "spark connection": HERE, "spark splits": HERE,
-    "join": HERE, "leave": HERE, "config check": HERE, "config show": HERE, "config apply": HERE,
+    "spark home": HERE, "spark connection": HERE, "spark local": HERE, "spark splits": HERE,
+    "ui": HERE, "join": HERE, "leave": HERE, "config check": HERE, "config show": HERE, "config apply": HERE,
 }
 
 

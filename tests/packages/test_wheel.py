@@ -68,7 +68,7 @@ def installed(*packages):
 
 
 def wheel():
-    found = glob.glob(os.path.join(PACKAGES, "*.whl"))
+    found = glob.glob(os.path.join(PACKAGES, "eider-*.whl"))
     assert len(found) == 1, f"`make wheel` makes one wheel: {found}"
     return found[0]
 
@@ -90,6 +90,15 @@ def test_the_wheel_and_its_frames():
     assert "manylinux_2_28" in wheel(), wheel()
     with installed(wheel(), "pandas", "pyarrow", "polars") as call, main_job(call):
         assert call("python", "-c", FRAMES) == "frames are right\n"
+
+
+def test_the_extra_spark():
+    program = "from pyspark.sql import SparkSession; print(SparkSession.builder.getOrCreate().range(42).count())"
+    with installed(f"{ROOT}[spark]") as call:
+        assert call("python", "-c", program + "; import sys; print('eider_spark' in sys.modules)") == "42\nTrue\n"
+        assert call("spark-sql", "-e", "SELECT 6 * 7") == "42\n"
+        call("pip", "uninstall", "--quiet", "--yes", "eider-spark")
+        assert call("python", "-c", "import pyspark, sys; print('eider_spark' in sys.modules)") == "False\n"
 
 
 def test_pip_install_from_git():

@@ -5,11 +5,13 @@ import functools
 import http.client
 import json
 import os
+import re
 import shutil
 import socket
 import ssl
 import subprocess
 import sys
+import threading
 import time
 from typing import Any
 
@@ -17,6 +19,7 @@ from . import PACKAGE_DIRECTORY
 
 _CONNECT_S = 5
 _PATIENCE_S = 60  # for masters to elect a leader, or for a gateway to come back
+chosen: Cluster | None = None  # for the current application
 command_environment: dict[str, str] = {}  # overrides variables for the eider command
 
 
@@ -42,19 +45,32 @@ def _home_settings() -> dict[str, str]:
 
 def eider_program() -> str:
     home = _home_settings()
-    search = os.path.dirname(sys.executable) + os.pathsep + os.environ.get("PATH", "")
-    named: str = os.environ.get("EIDER_PROGRAM") or home.get("program") or "eider"
-    program = shutil.which(named) or shutil.which("eider", path=search)
+    installed = re.fullmatch(r"(.*)/lib(64)?/python[\d.]+/(site|dist)-packages/eider_spark", PACKAGE_DIRECTORY)
+    search = [f"{installed[1]}/bin"] if installed else []  # the program of the same wheel comes first
+    search += [os.environ.get("PATH", ""), os.path.dirname(sys.executable)]
+    named = os.environ.get("EIDER_PROGRAM") or home.get("program")
+    program = named and shutil.which(named) or shutil.which("eider", path=os.pathsep.join(search))
     if program is None:
         raise ClusterError("not_found", "the program eider is not in the PATH: run `eider spark home DIR` again")
     return program
 
 
-def eider(*words: str) -> str:
+def data_directory() -> str:
+    """Of the cluster that this account uses."""
+    return (os.environ.get("EIDER_DATA_DIR", _home_settings().get("data_dir", ""))
+            or os.path.join(os.environ.get("HOME") or "/tmp", ".eider"))
+
+
+def is_configured() -> bool:
+    """Whether `eider up` or `eider connect` has named a cluster."""
+    return os.path.exists(os.path.join(data_directory(), "client.json"))
+
+
+def eider(*words: str, data_dir: str | None = None) -> str:
     """Runs the eider command, and returns what it printed."""
-    home, program = _home_settings(), eider_program()
-    defaults = {"EIDER_DATA_DIR": home["data_dir"]} if "data_dir" in home else {}
-    done = subprocess.run([program, *words], env={**defaults, **os.environ, **command_environment},
+    data_dir = data_dir or (chosen.data_dir if chosen is not None else data_directory())
+    done = subprocess.run([eider_program(), *words],
+                          env={**os.environ, "EIDER_DATA_DIR": data_dir, **command_environment},
                           stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", errors="replace",
                           check=False)
     if done.returncode != 0:
@@ -64,12 +80,33 @@ def eider(*words: str) -> str:
 
 
 class Cluster:
-    def __init__(self, connection: dict[str, Any]) -> None:
-        self.connection = connection
-        self._tls = ssl.create_default_context(cafile=connection["ca"])
-        self._tls.check_hostname = False  # the CA is the cluster's own
+    directory: str | None = None  # for temporary files that must not outlast a killed program
+
+    def __init__(self) -> None:
+        self.data_dir = os.path.abspath(data_directory())
         self._idle: dict[str, list[http.client.HTTPSConnection]] = {"masters": [], "gateways": []}
+        self._connection: dict[str, Any] = {}
+        self._finding = threading.Lock()
         os.register_at_fork(after_in_child=self._forget_connections)
+
+    def _find(self) -> dict[str, Any]:
+        return dict(json.loads(eider("spark", "connection", data_dir=self.data_dir)))
+
+    @property
+    def connection(self) -> dict[str, Any]:
+        with self._finding:
+            self._connection = self._connection or self._find()
+            return self._connection
+
+    @functools.cached_property
+    def _tls(self) -> ssl.SSLContext:
+        tls = ssl.create_default_context(cafile=self.connection["ca"])
+        tls.check_hostname = False  # the CA is the cluster's own
+        return tls
+
+    def is_gone(self) -> bool:
+        """For good, so that waiting does not help."""
+        return False
 
     def _forget_connections(self) -> None:
         self._idle = {role: [] for role in self._idle}
@@ -125,7 +162,7 @@ class Cluster:
                     raise
                 problem = e
             give_up = give_up or time.monotonic() + _PATIENCE_S
-            if not patient or time.monotonic() > give_up:
+            if not patient or self.is_gone() or time.monotonic() > give_up:
                 raise problem
             self.connection[role] = self.connection[role][1:] + self.connection[role][:1]
             self._idle[role] = []
@@ -161,6 +198,12 @@ class Cluster:
 
 
 @functools.lru_cache(maxsize=None)
-def current() -> Cluster:
+def shared() -> Cluster:
     """The cluster of $EIDER_DATA_DIR or ~/.eider."""
-    return Cluster(json.loads(eider("spark", "connection")))
+    found = Cluster()
+    found.connection  # fails if there is none
+    return found
+
+
+def current() -> Cluster:
+    return chosen or shared()

@@ -16,6 +16,13 @@ RESULT_SIZE = "spark.driver.maxResultSize"
 FILE_LISTS = ("spark.submit.pyFiles", "spark.files", "spark.archives")
 
 
+class _Default(str):
+    """A value that can be told from an equal one that the program chose."""
+
+
+DEFAULT_MASTER: str = _Default("local[*]")
+
+
 def read_properties(path: str) -> dict[str, str]:
     with open(path, encoding="utf-8") as file:
         lines = re.sub(r"\\\n\s*", "", file.read()).splitlines()
@@ -34,15 +41,21 @@ def properties() -> dict[str, str]:
     """What Spark has in Java's system properties."""
     given = json.loads(os.environ[VARIABLE]) if VARIABLE in os.environ else defaults()
     script = os.path.basename(sys.argv[0]) if sys.argv and sys.argv[0].endswith(".py") else "pyspark-shell"
-    return {"spark.master": os.environ.get("MASTER", "local[*]"), "spark.app.name": script,
+    return {"spark.master": os.environ.get("MASTER", DEFAULT_MASTER), "spark.app.name": script,
             "spark.submit.deployMode": "client", "SPARK_SUBMIT": "true", **given}
+
+
+def is_default() -> bool:
+    """Whether Eider runs because of `pip install 'eider[spark]'`, and not from a directory of `eider spark home`."""
+    return "eider_spark_default" in sys.modules and not os.path.exists(
+        os.path.join(os.path.dirname(PACKAGE_DIRECTORY), "sitecustomize.py"))
 
 
 def driver_environment(conf: dict[str, str]) -> dict[str, str]:
     """For a Python that is to be the driver. The directory above this package has sitecustomize.py."""
     modules = [os.path.dirname(path) if path.endswith(".py") else path
                for path in conf.get("spark.submit.pyFiles", "").split(",") if path.startswith("/")]
-    home = os.path.dirname(PACKAGE_DIRECTORY)
+    home = os.path.dirname(PACKAGE_DIRECTORY) if not is_default() else None
     path = dict.fromkeys(filter(None, [home, *modules, *os.environ.get("PYTHONPATH", "").split(os.pathsep)]))
     defaults = {"PYTHONHASHSEED": "0", "SPARK_CONNECT_DEBUG_CLIENT_CALL_STACK": "true"}  # jobs are named by their line
     return {**defaults, **os.environ, "PYTHONUNBUFFERED": "1", "PYTHONPATH": os.pathsep.join(path),
@@ -94,6 +107,10 @@ def whole_number(key: str, text: str) -> int:
     if not text.strip().isdecimal() or int(text) == 0:
         raise ValueError(f"{key} must be a positive whole number, not {text!r}")
     return int(text)
+
+
+def is_local(conf: dict[str, str]) -> bool:
+    return conf["spark.master"].split("[")[0] == "local"
 
 
 def check_master(master: str) -> None:

@@ -57,7 +57,7 @@ def is_spark_home(directory: str) -> bool:
     return all(os.path.exists(os.path.join(directory, name)) for name in ("eider_spark", "sitecustomize.py"))
 
 
-def _is_installed(directory: str) -> bool:
+def is_installed(directory: str) -> bool:
     prefixes = {os.path.join(prefix, "lib") for prefix in (sys.prefix, sys.base_prefix)}
     return (any(part in ("site-packages", "dist-packages") for part in directory.split(os.sep))
             or any(directory.startswith(prefix + os.sep) for prefix in prefixes)
@@ -68,7 +68,7 @@ def _is_installed(directory: str) -> bool:
 def own_path() -> list[str]:
     """The entries of sys.path that hold the program's own modules."""
     entries = dict.fromkeys(os.path.abspath(entry) for entry in sys.path)
-    return [entry for entry in entries if os.path.isdir(entry) and not _is_installed(entry)]
+    return [entry for entry in entries if os.path.isdir(entry) and not is_installed(entry)]
 
 
 def _modules_in(directory: str, package: str = "") -> Iterator[str]:

@@ -13,7 +13,7 @@ import pyspark
 from pyspark import RDD, Broadcast, SparkContext, accumulators
 from pyspark.serializers import BatchedSerializer
 
-from ..base import task_output
+from ..base import engine, task_output
 from ..base.patching import pickling, replace
 from ..tasks import files, operators, serial
 from . import hadoop, java, jdbc, saving
@@ -51,6 +51,13 @@ def _init(original: Callable[..., None], self: Any, *arguments: Any, **named: An
     finally:
         del os.environ["SPARK_LOCAL_REMOTE"]
     self._jsc.app.environment, self._jsc.app.includes = self.environment, self._python_includes
+
+
+def _html(original: Callable[[Any], str], self: Any) -> str:
+    """The link has a token only for a private engine, since notebooks are saved and shared."""
+    cluster = self._jsc.app.cluster
+    token = f"#token={cluster.connection['token']}" if isinstance(cluster, engine.Private) else ""
+    return original(self).replace(f'href="{self.uiWebUrl}"', f'href="{self.uiWebUrl}{token}"')
 
 
 def _text_file(original: Callable[..., Any], self: Any, name: str, minPartitions: int | None = None,
@@ -189,7 +196,7 @@ def patch() -> None:
         vars(importlib.import_module(module))["_load_from_socket"] = _Loaded
     _rdd._local_iterator_from_socket = lambda frames, deserializer: serial.load(deserializer, frames)
     replace(_rdd, _prepare_for_python_RDD=_prepare)
-    replace(SparkContext, __init__=_init, textFile=_text_file, union=_union)
+    replace(SparkContext, __init__=_init, _repr_html_=_html, textFile=_text_file, union=_union)
     replace(RDD, partitionBy=_partition_by, saveAsTextFile=_save_as_text_file, sumApprox=_sum_approx,
             meanApprox=_mean_approx, countApproxDistinct=_count_approx_distinct, withResources=_with_resources,
             _defaultReducePartitions=_default_reduce_partitions,

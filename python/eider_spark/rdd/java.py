@@ -12,7 +12,7 @@ from typing import Any, Callable, Iterable, Iterator, Sequence
 
 import pyspark
 
-from ..base import settings
+from ..base import job_groups, settings
 from ..base.cluster import ClusterError
 from ..base.errors import JobFailed, NeedsJava, StandIn
 from ..scheduler.application import Application
@@ -21,7 +21,6 @@ from ..scheduler.lineage import Blob, Node, Output, collection_blob
 from ..tasks import files, ops
 from . import filesystem
 
-_TAGS = "spark.job.tags"
 _LEVELS = {"ALL": 0, "TRACE": 5, "DEBUG": 10, "INFO": 20, "WARN": 30, "ERROR": 40, "FATAL": 50, "OFF": 60}
 
 
@@ -470,37 +469,43 @@ class JavaSparkContext(StandIn):
         return self.app.properties.get(key)
 
     def setJobDescription(self, description: str | None) -> None:
-        self.setLocalProperty("spark.job.description", description)
+        self.setLocalProperty(job_groups.DESCRIPTION, description)
 
     def setJobGroup(self, group: str | None, description: str | None, interrupt: bool = False) -> None:
-        self.setLocalProperty("spark.jobGroup.id", group)
+        self.setLocalProperty(job_groups.GROUP, group)
         self.setJobDescription(description)
 
     def clearJobGroup(self) -> None:
         self.setJobGroup(None, None)
 
     def getJobTags(self) -> set[str]:
-        return set(filter(None, self.app.properties.get(_TAGS, "").split(",")))
+        return set(filter(None, self.app.properties.get(job_groups.TAGS, "").split(",")))
 
     def addJobTag(self, tag: str) -> None:
         if not tag or "," in tag:
             raise ValueError("a job's tag cannot be empty or contain a comma")
-        self.setLocalProperty(_TAGS, ",".join(self.getJobTags() | {tag}))
+        self.setLocalProperty(job_groups.TAGS, ",".join(self.getJobTags() | {tag}))
 
     def removeJobTag(self, tag: str) -> None:
-        self.setLocalProperty(_TAGS, ",".join(self.getJobTags() - {tag}))
+        self.setLocalProperty(job_groups.TAGS, ",".join(self.getJobTags() - {tag}))
 
     def clearJobTags(self) -> None:
-        self.setLocalProperty(_TAGS, None)
+        self.setLocalProperty(job_groups.TAGS, None)
+
+    def _cancel(self, tag: str) -> None:
+        self.scheduler.cancel(lambda properties: tag in job_groups.tags(properties))
+        for session in list(self.app.sessions):
+            if not session.is_stopped:
+                session.interruptTag(tag)
 
     def cancelAllJobs(self) -> None:
-        self.scheduler.cancel(lambda properties: True)
+        self._cancel(job_groups.ALL)
 
     def cancelJobGroup(self, group: str) -> None:
-        self.scheduler.cancel(lambda properties: properties.get("spark.jobGroup.id") == group)
+        self._cancel(job_groups.tag(job_groups.GROUP, group))
 
     def cancelJobsWithTag(self, tag: str) -> None:
-        self.scheduler.cancel(lambda properties: tag in properties.get(_TAGS, "").split(","))
+        self._cancel(job_groups.tag(job_groups.TAGS, tag))
 
 
 class Logger(StandIn):

@@ -18,7 +18,7 @@ from typing import Any, Callable
 
 import pyspark
 
-from ..base import PACKAGE_DIRECTORY, cluster, hadoop_settings, settings, shipping
+from ..base import PACKAGE_DIRECTORY, cluster, engine, hadoop_settings, settings, shipping
 from ..base.task_output import Echo
 from ..tasks import files
 from .lineage import Blob
@@ -37,12 +37,12 @@ def _shortened(name: str) -> str:
 class Application:
     def __init__(self, conf: dict[str, str]) -> None:
         settings.check_master(conf["spark.master"])
-        self.conf, self.cluster = conf, cluster.current()
+        self.conf, self.cluster = conf, engine.choose(conf)
         self.start_ms, self.directory = int(time.time() * 1000), os.getcwd()
-        self.is_local = conf["spark.master"].split("[")[0] == "local"
+        self.is_local = settings.is_local(conf)
         self.id = conf["spark.app.id"] = f"{'local' if self.is_local else 'app'}-{self.start_ms}"
         self.lock = threading.RLock()
-        self.temporary = tempfile.mkdtemp(prefix="eider-spark-")
+        self.temporary = tempfile.mkdtemp(prefix="eider-spark-", dir=self.cluster.directory)
         self.files_root = os.path.join(self.temporary, "userFiles")
         os.mkdir(self.files_root)
         self.files: dict[str, tuple[Blob, str, str]] = {}  # name -> its content, "file" or "archive", its origin
@@ -66,6 +66,7 @@ class Application:
         while self.at_stop:
             self.at_stop.pop()()
         shutil.rmtree(self.temporary, ignore_errors=True)
+        engine.release(self.cluster, self.conf)
 
     def warn_once(self, message: str) -> None:
         if not self._warned:
@@ -126,7 +127,8 @@ class Application:
         description = self.properties.get("spark.job.description")
         members = {"name": _shortened(f"{self.conf['spark.app.name']}: {name}" + (f" ({description})" if description
                                                                                   else "")),
-                   "queue": self.conf.get("spark.yarn.queue"), "max_cores": self.max_cores()}
+                   "queue": None if isinstance(self.cluster, engine.Private) else self.conf.get("spark.yarn.queue"),
+                   "max_cores": self.max_cores()}
         return {key: value for key, value in members.items() if value}
 
     def _cpus(self, stage: Stage) -> int:

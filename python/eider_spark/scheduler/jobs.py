@@ -8,12 +8,14 @@ import pickle
 import random
 import struct
 import threading
+import time
 import weakref
 from typing import Any, Iterable, Iterator, NamedTuple, Sequence
 
 from pyspark import accumulators
 
 from ..base import settings
+from ..base import progress
 from ..base.cluster import ClusterError
 from ..base.errors import JobCancelled, JobFailed
 from ..tasks.barrier import without_messages
@@ -28,6 +30,8 @@ _JOB_BYTES_MAX = 4 << 20
 _LOSSES_MAX = 12  # in one action
 _KEEP_MS = 120_000
 _RENEW_S = 20
+_WAIT_MS = 5000
+_PROGRESS_MS = 300
 _UPLOAD_BLOCK = BLOCK_MAX // 2
 
 
@@ -43,7 +47,7 @@ class Target(NamedTuple):
 
 class Scheduler:
     def __init__(self, app: Application) -> None:
-        self._app, self._cluster = app, app.cluster
+        self._app = app
         self._client, self._sequence = random.SystemRandom().getrandbits(56) + 1, itertools.count(1)
         self._held: weakref.WeakValueDictionary[int, HeldJob] = weakref.WeakValueDictionary()
         self._unused: list[int] = []
@@ -58,7 +62,7 @@ class Scheduler:
 
     def _outputs(self, patient: bool = True, **lists: Sequence[int]) -> dict[int, list[dict[str, Any]]]:
         unused = [self._unused.pop() for _ in range(len(self._unused))]
-        answer = self._cluster.call("masters", "POST", "/v1/outputs", {"release": unused, **lists}, patient)
+        answer = self._app.cluster.call("masters", "POST", "/v1/outputs", {"release": unused, **lists}, patient)
         return {job["job"]: job["stages"] for job in answer["jobs"]}
 
     def _renew(self) -> None:
@@ -84,7 +88,7 @@ class Scheduler:
     def cancel(self, chosen: Any) -> None:
         for job, properties in list(self.running.items()):
             if chosen(properties):
-                self._cluster.call("masters", "POST", f"/v1/jobs/{job}/cancel", {}, patient=False)
+                self._app.cluster.call("masters", "POST", f"/v1/jobs/{job}/cancel", {}, patient=False)
 
     def _forget_lost(self, outputs: Iterable[Output], blobs: Iterable[Blob]) -> None:
         located = self._outputs(locate=list(self._held.keys()))
@@ -104,7 +108,7 @@ class Scheduler:
         block = "0"
         while True:
             try:
-                kind, data = self._cluster.send("gateways", "GET", f"{path}&block={block}")
+                kind, data = self._app.cluster.send("gateways", "GET", f"{path}&block={block}")
             except ClusterError as e:
                 if e.code in ("input_lost", "not_found"):
                     raise Lost(str(e)) from None
@@ -121,7 +125,7 @@ class Scheduler:
             raise JobFailed("Cannot call methods on a stopped SparkContext.")
         body = {**self._app.job_members(name), "keep_ms": _KEEP_MS, "steps": steps, **members}
         path = f"/v1/jobs?client={self._client}&sequence={next(self._sequence)}"
-        job = int(self._cluster.call("gateways", "POST", path, body)["job"])
+        job = int(self._app.cluster.call("gateways", "POST", path, body)["job"])
         self.running[job] = dict(self._app.properties)
         self.history[job] = self.running[job].get("spark.jobGroup.id")
         return job
@@ -131,7 +135,7 @@ class Scheduler:
         for task in document.get("failed_tasks", [])[:1]:
             try:
                 log = f"/v1/jobs/{job}/log?step={task['stage']}&task={task['task']}&stream=stderr"
-                text = self._cluster.send("gateways", "GET", log, patient=False)[1].decode(errors="replace")
+                text = self._app.cluster.send("gateways", "GET", log, patient=False)[1].decode(errors="replace")
             except ClusterError:
                 text = task.get("last_lines", "")
             message += "\n" + without_messages(text)[-20000:]
@@ -139,15 +143,19 @@ class Scheduler:
 
     def wait(self, job: int, owner: bool = True) -> HeldJob:
         """With `owner` the cluster cancels the job if this process dies."""
+        bar = progress.Bar() if progress.is_wanted(self._app.conf) else None
+        path = f"/v1/jobs/{job}?wait_ms={_PROGRESS_MS if bar else _WAIT_MS}&owner={int(owner)}"
+        patient_until = time.monotonic() + _WAIT_MS / 1000
         try:
-            while True:
-                document = self._cluster.call("masters", "GET", f"/v1/jobs/{job}?wait_ms=5000&owner={int(owner)}")
-                if document["state"] not in ("waiting", "running"):
-                    break
-                if document["state"] == "waiting":
+            while (document := self._app.cluster.call("masters", "GET", path))["state"] in ("waiting", "running"):
+                if bar is not None:
+                    bar.update(*(sum(stage[key] for stage in document["stages"]) for key in ("done", "tasks")))
+                if document["state"] == "waiting" and time.monotonic() >= patient_until:
                     self._app.warn_once(f"job {job} has not started; `eider why {job}` says what it waits for")
         finally:
             self.running.pop(job, None)
+            if bar is not None:
+                bar.close()
         if document["state"] == "succeeded":
             held = self._held[job] = HeldJob(job, self._unused.append)
             return held
@@ -160,7 +168,7 @@ class Scheduler:
         path = f"/v1/jobs/{job}/input?step=0&task={task}&offset={offset}&end={int(end)}"
         pause = 0.001
         while True:
-            answer = json.loads(self._cluster.send("gateways", "POST", path, data)[1])
+            answer = json.loads(self._app.cluster.send("gateways", "POST", path, data)[1])
             if answer["closed"] or answer["taken"] >= offset + len(data) > 0:
                 return
             self._stopped.wait(pause)  # the task has not begun
@@ -181,7 +189,7 @@ class Scheduler:
             self.send_input(job, 0, offset, bytes(pending), end=True)
         except BaseException as e:
             self.running.pop(job, None)
-            self._cluster.call("masters", "POST", f"/v1/jobs/{job}/cancel", {}, patient=False)
+            self._app.cluster.call("masters", "POST", f"/v1/jobs/{job}/cancel", {}, patient=False)
             if isinstance(e, ClusterError) and e.code in ("stale", "lost", "timeout"):
                 raise Lost(str(e)) from None
             raise
@@ -208,7 +216,7 @@ class Scheduler:
     def _run_barrier(self, action: str, steps: list[dict[str, Any]]) -> HeldJob:
         """Runs a job whose first step is a barrier stage; all its tasks again if one fails."""
         tasks, cores = len(steps[0]["records"]["splits"]), steps[0].get("cores", 1)
-        slots = sum(worker["cores"] // cores for worker in self._cluster.workers())
+        slots = sum(worker["cores"] // cores for worker in self._app.cluster.workers())
         slots = min(slots, (self._app.max_cores() or slots * cores) // cores)
         if tasks > slots:
             raise JobFailed(f"a barrier stage needs a slot for each of its {tasks} tasks at once, but there are "
@@ -216,7 +224,7 @@ class Scheduler:
         failures = 0
         for _ in range(20):
             job = self.submit(action, [{**steps[0], "input": True, "retries": 0}, *steps[1:]], gang=True)
-            coordinator = Coordinator(self._cluster, self.send_input, job, tasks)
+            coordinator = Coordinator(self._app.cluster, self.send_input, job, tasks)
             try:
                 return self.wait(job)
             except JobFailed as e:

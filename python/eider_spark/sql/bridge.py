@@ -14,6 +14,7 @@ import threading
 import weakref
 from typing import Any, Callable, Iterator
 
+import pyarrow
 import pyspark
 from pyspark.sql.connect import expressions, plan
 from pyspark.sql.connect.catalog import Catalog
@@ -23,10 +24,10 @@ from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.readwriter import DataFrameReader
 from pyspark.sql.connect.session import SparkSession
 
-from ..base import PACKAGE_DIRECTORY, hadoop_settings, settings, shipping, task_output
+from ..base import PACKAGE_DIRECTORY, engine, hadoop_settings, settings, shipping, task_output
 from ..base.errors import JobFailed
 from ..base.patching import pickling, replace
-from . import eager, handles, session, stream_sinks
+from . import eager, handles, public_classes, requests, session, stream_sinks
 
 _SURROUNDINGS = "eider-driver.json"
 _ITERATOR_TAG = "eider-local-iterator"
@@ -130,10 +131,23 @@ def _to_plan(original: Callable[..., Any], self: Any, client: Any) -> Any:
 
 # ---- SparkSession ----
 
+def _stop_alone(original: Callable[..., None], self: Any) -> None:
+    original(self)
+    pyspark.sql.SparkSession._instantiatedSession = SparkSession._default_session
+    pyspark.sql.SparkSession._activeSession = SparkSession._default_session
+
+
+def _html(self: Any) -> str:
+    context = self.sparkContext._repr_html_() if session.HAS_CORE else ""
+    return f"<div><p><b>SparkSession - Eider</b></p>{context}</div>"
+
+
 def _stop(original: Callable[..., None], self: Any) -> None:
     original(self)
     if _active_context() is not None and "_eider_options" in vars(self):
         _active_context().stop()
+    if "_eider_engine" in vars(self):  # without a context
+        engine.release(self._eider_engine, self._eider_options)
 
 
 def _reduce_session(original: Callable[[Any], Any], self: Any) -> Any:
@@ -147,7 +161,20 @@ def _create_data_frame(original: Callable[..., Any], self: Any, data: Any, schem
                        samplingRatio: float | None = None, verifySchema: bool | None = None) -> Any:
     if _is_rdd(data):
         return _rows().to_data_frame(self, data, schema, samplingRatio, verifySchema is not False)
-    return original(self, data, schema)
+    try:
+        return original(self, data, schema)
+    except pyarrow.ArrowException:
+        _verify(self, data, schema)
+        raise
+
+
+def _verify(owner: Any, data: Any, schema: Any) -> None:
+    """Raises what classic PySpark does for a value of the wrong type, which names the field."""
+    schema = owner.client._analyze(method="ddl_parse", ddl_string=schema).parsed if isinstance(schema, str) else schema
+    if isinstance(schema, pyspark.sql.types.StructType) and isinstance(data, (list, tuple)):
+        verify = pyspark.sql.types._make_type_verifier(schema)
+        for row in data:
+            verify(row)
 
 
 def _read(original: Callable[..., Any], self: Any, path: Any = None, *arguments: Any, **named: Any) -> Any:
@@ -195,6 +222,9 @@ def _new_session(original: Callable[[Any], Any], self: Any) -> Any:
         inherited.update(hadoop_settings.among(_active_context()._jsc.app.conf))
     for key, value in inherited.items():  # as in Spark, it begins with the application's settings
         new.conf.set(key, value)
+    if "_eider_answers" in vars(self.client):
+        requests.prepare(new, inherited, session.is_private())
+        task_output.echoes[new.client] = task_output.echoes[self.client]
     for name, frame in _global_views.items():
         if not frame.sparkSession.is_stopped:
             _define_view(new, name, frame, True)
@@ -250,7 +280,8 @@ def _literal_plan(original: Callable[..., Any], self: Any, *arguments: Any) -> A
 
 
 def patch() -> None:
-    SparkSession._stop_alone = SparkSession.stop
+    replace(SparkSession, stop=_stop_alone)
+    SparkSession._stop_alone, SparkSession._repr_html_ = SparkSession.stop, _html
     replace(SparkSession, stop=_stop, createDataFrame=_create_data_frame, newSession=_new_session,
             __reduce__=_reduce_session)
     replace(DataFrame, createGlobalTempView=functools.partial(_create_global_view, False),
@@ -268,6 +299,7 @@ def patch() -> None:
     DataFrame._jdf, Column._jc = property(handles.Dataset), property(handles.Column)
     SparkSession._jsparkSession = property(handles.SparkSession)
     eager.patch()
+    requests.patch()
     stream_sinks.patch()
     if session.HAS_CORE:
         SparkSession._inferSchema = lambda self, rdd: _rows().inferred(self, rdd, None, None)
@@ -278,3 +310,4 @@ def patch() -> None:
         replace(DataFrame, foreach=lambda _, self, f: self.rdd.foreach(f),
                 foreachPartition=lambda _, self, f: self.rdd.foreachPartition(f),
                 mapInPandas=functools.partial(_map_batches, True), mapInArrow=functools.partial(_map_batches, False))
+    public_classes.patch()

@@ -19,7 +19,7 @@ from pyspark.sql.connect.group import GroupedData
 from pyspark.sql.connect.readwriter import DataFrameReader
 from pyspark.sql.connect.session import SparkSession
 
-from ..base import PACKAGE_DIRECTORY
+from ..base import PACKAGE_DIRECTORY, cluster, engine, shipping
 from ..base.patching import pickling, replace
 
 _LIBRARIES = os.path.dirname(pyspark.__file__) + os.sep, PACKAGE_DIRECTORY + os.sep
@@ -30,7 +30,32 @@ _TRANSFORMATIONS = ("select", "selectExpr", "filter", "where", "withColumn", "wi
 
 @functools.lru_cache(maxsize=1024)
 def _guarded_ranges(code: types.CodeType) -> list[range]:
-    return [range(entry.start, entry.end) for entry in getattr(dis.Bytecode(code), "exception_entries", ())]
+    """The bodies of try and with."""
+    if sys.version_info >= (3, 11):
+        return [range(entry.start, entry.end) for entry in getattr(dis.Bytecode(code), "exception_entries")]
+    return [range(step.offset, step.argval) for step in dis.get_instructions(code)
+            if step.opname in ("SETUP_FINALLY", "SETUP_WITH")]
+
+
+def _may_catch(frame: types.FrameType | None) -> bool:
+    """On a private engine also through the program's functions, as tests do with pytest.raises()."""
+    if frame is None or frame.f_code.co_filename.startswith(_LIBRARIES):
+        return False
+    deep = isinstance(cluster.chosen, engine.Private)
+    while frame is not None:
+        if any(frame.f_lasti in guarded for guarded in _guarded_ranges(frame.f_code)):
+            return True
+        frame = frame.f_back if deep else None
+        while frame is not None and _is_installed(frame.f_code.co_filename):
+            if frame.f_code.co_name in ("raises", "assertRaises", "assertRaisesRegex"):
+                return True
+            frame = frame.f_back
+    return False
+
+
+@functools.lru_cache(maxsize=1024)
+def _is_installed(file: str) -> bool:
+    return file.startswith(("<frozen", *_LIBRARIES)) or shipping.is_installed(os.path.dirname(file))
 
 
 def _source(original: Callable[..., Any], *arguments: Any, **named: Any) -> Any:
@@ -74,9 +99,8 @@ def _udf(original: Callable[..., None], self: Any, *arguments: Any, **named: Any
 
 def _transformation(original: Callable[..., Any], *arguments: Any, **named: Any) -> Any:
     """Only in a try block: a request for every step would make long chains slow."""
-    frame, caller = original(*arguments, **named), sys._getframe(2)
-    if not caller.f_code.co_filename.startswith(_LIBRARIES) and any(
-            caller.f_lasti in guarded for guarded in _guarded_ranges(caller.f_code)):
+    frame = original(*arguments, **named)
+    if _may_catch(sys._getframe(2)):
         frame.schema
     return frame
 

@@ -63,7 +63,7 @@ def _staging_root(app: Application) -> str:
     elif base is None and (connection["remote"] or len(hosts) > 1):
         raise ClusterError("not_found", "df.rdd and toDF need a place that all workers reach: make the store with "
                            f"`eider store create`, or set {STAGING} to a shared directory or an S3 URI")
-    base = files.absolute(base or tempfile.gettempdir(), app.directory)
+    base = files.absolute(base or app.cluster.directory or tempfile.gettempdir(), app.directory)
     if files.is_remote(base):
         root = f"{base}/{app.id}-{uuid.uuid4().hex[:8]}"
         files.make_private(root)

@@ -14,12 +14,15 @@ from typing import Any
 import pyspark
 from pyspark.sql import SparkSession
 
-from ..base import cluster, settings, task_output
+from ..base import cluster, engine, settings, task_output
 from ..base.patching import replace
+from . import public_classes
 
 HAS_CORE = hasattr(pyspark, "SparkContext")  # the package pyspark-client has no RDDs
 NO_CORE = "SparkContext and RDDs need the whole pyspark: pip uninstall pyspark-client && pip install pyspark"
 _STOP_S = 5
+_CLIENT = "pyspark.sql.connect.session"
+_CATALOG = "spark.sql.catalogImplementation"
 
 
 def _context(options: dict[str, Any]) -> Any:
@@ -77,30 +80,75 @@ def _stop_at_exit(session: Any, pid: int) -> None:
         session.stop()
 
 
+def is_private() -> bool:
+    return isinstance(cluster.chosen, engine.Private)
+
+
+def _keep_tables_apart(context: Any, options: dict[str, Any]) -> None:
+    """A session may name its warehouse when the application has begun on the cluster."""
+    app = context._jsc.app if context is not None else None
+    conf = {**(app.conf if app is not None else settings.properties()), **options}
+    if not engine.wants_own_tables(conf) or cluster.chosen is None or is_private():
+        return
+    if app is not None and not app.is_local:
+        return
+    if app is None or context._jsc.scheduler.history or len(app.sessions) > 0:
+        raise RuntimeError(f"{engine.WAREHOUSE} asks for private tables, but this program already uses those of the "
+                           "cluster: set it for the first session, or stop() that one first")
+    app.cluster = engine.choose(conf)
+
+
+def _begin(options: dict[str, Any]) -> Any:
+    """The context, if this PySpark has them. A private engine starts now, beside the slow import of the client."""
+    if HAS_CORE:
+        context = _context(options)
+        _keep_tables_apart(context, options)
+        return context
+    conf = {**settings.properties(), **options}
+    settings.check_master(conf["spark.master"])
+    engine.choose(conf)
+    return None
+
+
+def _current_session() -> Any:
+    module = sys.modules.get(_CLIENT)
+    return module and (module.SparkSession.getActiveSession() or module.SparkSession._default_session)
+
+
 def _connect(options: dict[str, Any], anew: bool = False) -> Any:
-    remote = importlib.import_module("pyspark.sql.connect.session").SparkSession
     options = dict(options)
     url = options.pop("spark.remote", None) or settings.properties().get("spark.remote") or os.environ.get(
         "SPARK_REMOTE")
-    if not anew and (remote.getActiveSession() or remote._default_session) is not None:
-        return remote.builder.config(map=options).getOrCreate()
     named = url is not None and not url.startswith("local")  # then only RDDs need the cluster of this machine
-    context = _context(options) if HAS_CORE and not named else None
+    if not anew and _current_session() is not None:
+        if not named and "_eider_options" in vars(_current_session()):
+            _keep_tables_apart(pyspark.SparkContext._active_spark_context if HAS_CORE else None,
+                               {**_current_session()._eider_options, **options})
+        return sys.modules[_CLIENT].SparkSession.builder.config(map=options).getOrCreate()
+    context = _begin(options) if not named else None
+    remote = importlib.import_module(_CLIENT).SparkSession
     options = {**_defaults(context), **options}
     options.setdefault("spark.pyspark.python", settings.task_python(options))
     options.pop("spark.remote", None)
+    if not named and is_private():
+        options.pop("spark.yarn.queue", None)
+        options.setdefault(engine.WAREHOUSE, f"file:{cluster.current().data_dir}/tables")
     session = remote.builder.remote(url if named else cluster.current().connect_url()).config(map=options).create()
     if not named:
         session.conf.set("spark.master", options["spark.master"])  # the builder leaves it out
         task_output.echoes[session.client] = task_output.Echo(options)
+        importlib.import_module(f"{__package__}.requests").prepare(session, options, is_private())
     session._eider_options, session.__class__ = options, _posing_as_classic(remote)
     if context is not None:
+        context._jsc.app.conf.update({key: options[key] for key in (_CATALOG,) if key in options})
         context._jsc.app.sessions.add(session)
         context._jsc.app.at_stop.append(lambda: session.is_stopped or session._stop_alone())
     else:
         _add_files(session, options)
         if not named:
+            session._eider_engine = cluster.current()
             atexit.register(_stop_at_exit, session, os.getpid())
+    SparkSession._instantiatedSession = SparkSession._activeSession = remote._default_session
     _stop_at_sigterm(session)
     return session
 
@@ -162,6 +210,7 @@ def patch() -> None:
         context.patch()
     else:
         pyspark.__getattr__ = _missing
+    public_classes.remember()
     if pyspark.__version__.startswith("3."):
         _export_connect_classes()
 

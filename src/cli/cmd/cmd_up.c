@@ -7,6 +7,7 @@
 #include "cluster/master/master.h"
 #include "foundation/os/os.h"
 #include "foundation/rpc/address.h"
+#include "sql/gateway/gateway.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,14 +106,14 @@ static int add_ports(const struct ei_cli *c, struct ei_local_options *o, struct 
 static int add_setting(const struct ei_cli *c, struct ei_local_options *o, struct argument_list *l,
                        const struct setting *s) {
     const char *text = ei_cli_get(c, s->option);
-    if (s->kind == SETTING_SPARK || (s->kind == SETTING_PORT && text != NULL)) {
+    if (text == NULL)
+        return s->kind == SETTING_SPARK ? add(o, l, s, ei_strdup(EI_SPARK_PORT_USUAL)) : 0;
+    if (s->kind == SETTING_SPARK || s->kind == SETTING_PORT) {
         long port;
-        return ei_cli_number(c, s->option, 0, 65535, EI_CLI_SPARK_PORT, &port) != 0
+        return ei_cli_number(c, s->option, 0, 65535, 0, &port) != 0
                    ? 2
                    : add(o, l, s, ei_asprintf("%ld", port));
     }
-    if (text == NULL)
-        return 0;
     if (s->kind == SETTING_LIST)
         return add_items(o, l, s, text);
     if (s->kind == SETTING_PORTS)

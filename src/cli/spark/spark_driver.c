@@ -1,4 +1,5 @@
 /* What the driver of a PySpark program (python/eider_spark) asks of the command line, as JSON. */
+#include "cli/spark/spark_driver.h"
 #include "foundation/base/mem.h"
 #include "cli/mapreduce/mapreduce.h"
 #include "cluster/client/replicated.h"
@@ -17,28 +18,31 @@ static void write_addresses(struct ei_json *j, const char *key, const struct ei_
     ei_json_close(j, ']');
 }
 
+void ei_spark_print_connection(const struct ei_cluster_address *a, bool has_store) {
+    struct ei_json j = {0};
+    ei_json_open(&j, NULL, '{');
+    write_addresses(&j, "masters", a->masters);
+    write_addresses(&j, "gateways", a->gateways);
+    ei_json_text(&j, "token", a->token);
+    ei_json_text(&j, "ca", a->ca);
+    ei_json_text(&j, "ui", a->ui);
+    ei_json_text(&j, "spark", a->connected ? NULL : a->spark);
+    ei_json_bool(&j, "remote", a->connected);
+    ei_json_bool(&j, "store", has_store);
+    ei_json_close(&j, '}');
+    (void)puts(j.buf.data);
+    ei_buf_release(&j.buf);
+}
+
 int ei_cmd_spark_connection(struct ei_cli *c) {
     struct ei_cluster_address a = {0};
     struct ei_store s = {0};
     struct ei_error e = {0};
-    struct ei_json j = {0};
     int rc = ei_cli_cluster(c, &a, &e);
     if (rc == 0)
         rc = ei_replicated_open(&a, &s.replicated, &e);
-    if (rc == 0) {
-        ei_json_open(&j, NULL, '{');
-        write_addresses(&j, "masters", a.masters);
-        write_addresses(&j, "gateways", a.gateways);
-        ei_json_text(&j, "token", a.token);
-        ei_json_text(&j, "ca", a.ca);
-        ei_json_text(&j, "ui", a.ui);
-        ei_json_text(&j, "spark", a.connected ? NULL : a.spark);
-        ei_json_bool(&j, "remote", a.connected);
-        ei_json_bool(&j, "store", s.replicated != NULL);
-        ei_json_close(&j, '}');
-        (void)puts(j.buf.data);
-    }
-    ei_buf_release(&j.buf);
+    if (rc == 0)
+        ei_spark_print_connection(&a, s.replicated != NULL);
     ei_store_release(&s);
     ei_cluster_address_release(&a);
     return rc == 0 ? 0 : ei_cli_fail(&e);

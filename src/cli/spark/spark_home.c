@@ -79,7 +79,8 @@ static int make_home(const struct ei_cli *c, const char *home, struct ei_error *
         free(name);
     }
     if (rc != 0 || put_text(home, "bin/spark-submit", LAUNCHER("spark-submit"), e) != 0 ||
-        put_text(home, "bin/pyspark", LAUNCHER("pyspark"), e) != 0)
+        put_text(home, "bin/pyspark", LAUNCHER("pyspark"), e) != 0 ||
+        put_text(home, "bin/spark-sql", LAUNCHER("spark-sql"), e) != 0)
         return -1;
     if (!has(home, "conf/spark-defaults.conf") &&
         put_text(home, "conf/spark-defaults.conf", "# KEY VALUE, one setting a line\n", e) != 0)

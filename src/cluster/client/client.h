@@ -58,7 +58,6 @@ int ei_cluster_call(const struct ei_cluster_address *a, const struct ei_cluster_
                     struct ei_buf *answer, struct ei_error *e);
 
 /* ---- a local cluster (local.c) ---- */
-#define EI_CLI_SPARK_PORT 15002 /* where its clients look */
 struct ei_local_options {
     const char *data_dir;
     long masters;                   /* 0 = as many as there were, or one */

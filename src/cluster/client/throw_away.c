@@ -5,6 +5,7 @@
 #include "foundation/base/mem.h"
 #include "cluster/client/client.h"
 #include "foundation/os/os.h"
+#include "sql/gateway/gateway.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -43,22 +44,37 @@ int ei_throw_away_remove(const char *data_dir, struct ei_error *e) {
     return ei_remove_tree(data_dir, e) != 0 ? -1 : rc;
 }
 
-int ei_throw_away_start(char **dir, struct ei_error *e) {
+const char *ei_throw_away_parent(void) {
     const char *tmp = getenv("TMPDIR");
-    char *path = ei_path_join(tmp != NULL && tmp[0] == '/' ? tmp : "/tmp", "eider-XXXXXX");
-    if (mkdtemp(path) == NULL) {
-        (void)ei_fail_errno(e, EI_IO, errno,
-                            "cannot create a directory for a temporary cluster in %s",
-                            tmp != NULL ? tmp : "/tmp");
-        free(path);
-        return -1;
-    }
-    struct ei_local_options o = {.data_dir = path,
+    return tmp != NULL && tmp[0] == '/' ? tmp : "/tmp";
+}
+
+char *ei_throw_away_directory(const char *prefix, struct ei_error *e) {
+    char *path = ei_asprintf("%s/%sXXXXXX", ei_throw_away_parent(), prefix);
+    if (mkdtemp(path) != NULL)
+        return path;
+    (void)ei_fail_errno(e, EI_IO, errno, "cannot create a directory for a temporary cluster in %s",
+                        ei_throw_away_parent());
+    free(path);
+    return NULL;
+}
+
+int ei_throw_away_start_in(const char *dir, long cores, bool spark, struct ei_error *e) {
+    struct ei_local_options o = {.data_dir = dir,
                                  .workers = 1,
-                                 .cores_per_worker = ei_cpu_count(),
+                                 .cores_per_worker = cores,
                                  .memory_per_worker_bytes = ei_memory_total_bytes() / 100 * 60,
-                                 .die_with_parent = true};
-    if (ei_local_start(&o, e) != 0) {
+                                 .die_with_parent = true,
+                                 .args = {"--spark-port", EI_SPARK_PORT_ANY},
+                                 .arg_count = spark ? 2 : 0};
+    return ei_local_start(&o, e);
+}
+
+int ei_throw_away_start(char **dir, struct ei_error *e) {
+    char *path = ei_throw_away_directory("eider-", e);
+    if (path == NULL)
+        return -1;
+    if (ei_throw_away_start_in(path, ei_cpu_count(), false, e) != 0) {
         struct ei_error ignored;
         (void)ei_throw_away_remove(path, &ignored);
         free(path);

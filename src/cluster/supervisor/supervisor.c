@@ -26,6 +26,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -69,10 +70,14 @@ static int make_exchanges(const struct supervisor *s, struct ei_error *e) {
     return rc;
 }
 
-static void add_doors(const struct supervisor *s, const char **argv, size_t *n) {
+/* A gateway that starts again takes the port that its clients know. */
+static void add_doors(const struct supervisor *s, struct child *c, const char **argv, size_t *n) {
     add_argument(argv, n, "--socket", s->socket_path);
+    if (c->spark_port != 0)
+        (void)snprintf(c->spark_argument, sizeof c->spark_argument, "%d", c->spark_port);
     if (s->spark_port != NULL)
-        add_argument(argv, n, "--spark-port", s->spark_port);
+        add_argument(argv, n, "--spark-port",
+                     c->spark_argument[0] != '\0' ? c->spark_argument : s->spark_port);
 }
 
 static int start_child(struct supervisor *s, struct child *c, struct ei_error *e) {
@@ -117,7 +122,7 @@ static int start_child(struct supervisor *s, struct child *c, struct ei_error *e
         add_argument(argv, &n, "--tokens", s->tokens_path);
     }
     if (strcmp(c->role, "gateway") == 0)
-        add_doors(s, argv, &n);
+        add_doors(s, c, argv, &n);
     argv[n] = NULL;
     struct ei_spawn spawn = {.argv = argv,
                              .log_path = log_name,
@@ -478,6 +483,8 @@ static int run(struct supervisor *s) {
     sigaddset(&mask, SIGHUP);
     (void)sigprocmask(SIG_BLOCK, &mask, NULL);
     s->signal_fd = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (s->throw_away) /* in place of SIGKILL, so that the directory is removed */
+        (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
     if (prepare(s, &e) != 0) {
         tell_up(s, &e);
         return ei_code_exit(e.code);

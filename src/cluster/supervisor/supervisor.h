@@ -20,7 +20,8 @@ struct child {
     uint64_t start_ticks;
     int ready_fd; /* -1 once the ready line was read */
     int rpc_port, ui_port;
-    int spark_port;      /* of the gateway; 0 = programs of PySpark are not served */
+    int spark_port; /* of the gateway; 0 = programs of PySpark are not served */
+    char spark_argument[12];
     bool ready, removed; /* removed: a master that is no member any more */
     int64_t started_us, restart_us, backoff_us;
     struct ei_buf line;

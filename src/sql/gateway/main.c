@@ -140,18 +140,25 @@ static int open_queries(struct ei_gateway *g, struct ei_error *e) {
 /* Several clusters of a machine are usual, and one of them has the port. */
 static void open_spark(struct ei_gateway *g) {
     struct ei_error e;
-    long port = g->spark_port != NULL ? strtol(g->spark_port, NULL, 10) : 0;
-    const struct ei_spark_door_options o = {.loop = g->loop,
-                                            .queries = g->queries,
-                                            .people = g->http,
-                                            .tls = g->tls,
-                                            .host = g->host,
-                                            .pki_dir = g->pki_dir,
-                                            .port = (int)port,
-                                            .watch = ei_deeds_spark,
-                                            .data = g};
+    const char *given = g->spark_port != NULL ? g->spark_port : "0";
+    bool usual = strcmp(given, EI_SPARK_PORT_USUAL) == 0;
+    bool any = usual || strcmp(given, EI_SPARK_PORT_ANY) == 0;
+    long port = usual ? EI_SPARK_PORT : strtol(given, NULL, 10);
+    struct ei_spark_door_options o = {.loop = g->loop,
+                                      .queries = g->queries,
+                                      .people = g->http,
+                                      .tls = g->tls,
+                                      .host = g->host,
+                                      .pki_dir = g->pki_dir,
+                                      .port = (int)port,
+                                      .watch = ei_deeds_spark,
+                                      .data = g};
     ei_caller_setup(g->pki_dir, ei_tls_cluster_id(g->tls));
-    if (port > 0 && port <= 65535 && ei_spark_door_open(&g->spark, &o, &e) != 0)
+    int rc = port > 0 && port <= 65535 ? ei_spark_door_open(&g->spark, &o, &e) : 0;
+    o.port = 0;
+    if (any && g->spark == NULL)
+        rc = ei_spark_door_open(&g->spark, &o, &e);
+    if (rc != 0)
         ei_log(EI_LOG_WARN, "Spark Connect is disabled: %s", e.text);
 }
 

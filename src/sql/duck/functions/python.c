@@ -129,6 +129,7 @@ int ei_python_launcher_main(int argc, char **argv) {
     }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the kernel forgets it when an account changes */
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
+    (void)setenv("EIDER_SPARK", "off", 1);  /* a function's Python is no driver */
     (void)setenv("PYTHONHASHSEED", "0", 0); /* as in Spark: hash() is the same in all tasks */
     char *key = take_key();
     l.has_fds = true;

@@ -60,7 +60,7 @@ struct ei_spark_service *ei_spark_clients_open(struct ei_spark_door *d,
                                            .queries = o->queries,
                                            .gateway = ei_tls_name(o->tls),
                                            .host = o->host,
-                                           .port = o->port,
+                                           .port = d->port,
                                            .touch = touch,
                                            .ending = on_ending,
                                            .data = d});

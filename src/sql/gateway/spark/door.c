@@ -374,14 +374,12 @@ int ei_spark_door_open(struct ei_spark_door **out, const struct ei_spark_door_op
     d->service.requests_ended = ei_spark_add_artifacts_end;
     d->service.admit = admit;
     d->service.is_own = is_own;
-    d->port = o->port;
     d->host = o->host;
     d->ca_path = ei_path_join(o->pki_dir, "ca.crt");
     d->queries = o->queries;
     d->people = o->people;
     d->watch = o->watch;
     d->watcher = o->data;
-    d->sessions = ei_spark_clients_open(d, o);
     struct ei_server_options at = {.host = NEAR,
                                    .port = o->port,
                                    .tls = o->tls,
@@ -391,6 +389,8 @@ int ei_spark_door_open(struct ei_spark_door **out, const struct ei_spark_door_op
         ei_spark_door_close(d);
         return -1;
     }
+    at.port = d->port = ei_server_port(d->near);
+    d->sessions = ei_spark_clients_open(d, o);
     open_far(d, o, &at);
     (void)uv_timer_init(o->loop, &d->look);
     d->look.data = d;
@@ -421,7 +421,8 @@ void ei_spark_door_stop(struct ei_spark_door *d) {
 void ei_spark_door_close(struct ei_spark_door *d) {
     if (d == NULL)
         return;
-    ei_spark_service_destroy(d->sessions);
+    if (d->sessions != NULL)
+        ei_spark_service_destroy(d->sessions);
     ei_spark_ids_release(&d->expired);
     ei_map_release(&d->streams);
     free(d->ca_path);

@@ -6,7 +6,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define PART_MAX 80 /* bytes of each part that the client chose */
+#define PART_MAX 80                          /* bytes of each part that the client chose */
+#define DESCRIPTION_TAG "eider-description:" /* set by eider_spark/base/job_groups.py */
 
 /* Fields of spark.connect's messages. */
 enum { REQUEST_USER_CONTEXT = 2, CONTEXT_EXTENSIONS = 999, ANY_TYPE = 1, ANY_VALUE = 2 };
@@ -70,6 +71,20 @@ static const char *action_of(const struct ei_spark_order_form *order) {
     return is_count(order->run.relation) ? "count" : "collect";
 }
 
+/* What setJobDescription() said. */
+static void put_description(struct ei_buf *b, struct ei_pb request) {
+    size_t n = strlen(DESCRIPTION_TAG);
+    struct ei_pb_field f;
+    while (ei_pb_next(&request, &f))
+        if (f.number == PB_EXECUTE_TAGS && ei_pb_len(f.body) > n &&
+            memcmp(f.body.at, DESCRIPTION_TAG, n) == 0) {
+            ei_buf_puts(b, " (");
+            put_text(b, (const char *)f.body.at + n, ei_pb_len(f.body) - n);
+            ei_buf_putc(b, ')');
+            return;
+        }
+}
+
 const char *ei_spark_job_name(struct ei_arena *a, const struct ei_spark_session *s,
                               const struct ei_spark_order_form *order) {
     const char *application = ei_spark_setting(s, "spark.app.name");
@@ -91,6 +106,7 @@ const char *ei_spark_job_name(struct ei_arena *a, const struct ei_spark_session 
         put_text(&b, (const char *)file.at, ei_pb_len(file));
         ei_buf_printf(&b, ":%" PRIu64, ei_pb_number(site, FRAME_LINE, 0));
     }
+    put_description(&b, order->request);
     const char *name = ei_arena_strndup(a, b.data, b.len);
     ei_buf_release(&b);
     return name;

@@ -23,7 +23,7 @@ struct ei_spark_door_options {
     struct ei_tls *tls;
     const char *host; /* where other machines come to */
     const char *pki_dir;
-    int port;
+    int port; /* 0: any */
     void (*watch)(void *data, const struct ei_spark_told *told);
     void *data; /* of `watch` */
 };
