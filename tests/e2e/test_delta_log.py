@@ -122,6 +122,21 @@ def test_variants_without_an_annotation():
     assert "2.parquet cannot be read as JSON" in refusal(f"SELECT id::INT FROM {table}")
 
 
+def test_a_type_that_was_widened_in_the_preview():
+    table = Table()
+    sql(f"CREATE TABLE {table} USING delta TBLPROPERTIES ('delta.enableTypeWidening' = 'true') "
+        "AS SELECT 127::TINYINT AS id")
+    metadata, = (action["metaData"] for action in table.actions(0) if "metaData" in action)
+
+    def widen(version, to):
+        field = {"name": "id", "type": to, "nullable": True,
+                 "metadata": {"delta.typeChanges": [{"fromType": "byte", "toType": to}]}}
+        schema = json.dumps({"type": "struct", "fields": [field]})
+        return table.put(version, {"metaData": {**metadata, "schemaString": schema}})
+    assert sql(f"SELECT id::VARCHAR FROM {widen(1, 'decimal(4,1)')}") == [("127.0",)]
+    assert "from byte to decimal(3,1)" in refusal(f"FROM {widen(2, 'decimal(3,1)')}")
+
+
 def test_a_file_is_removed_as_its_writer_spelled_it():
     """Spark compares paths without decoding them."""
     table = Table().create(1)

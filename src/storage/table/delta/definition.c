@@ -124,12 +124,20 @@ static struct ei_field type_named(struct ei_arena *a, const char *name) {
     return ei_field_of_spark(a, "", &type, &f, NULL) == 0 ? f : (struct ei_field){0};
 }
 
+/* Before the protocol was final, small integers could become any decimal that holds them. */
+static bool widened_in_preview(const struct ei_field *from, const struct ei_field *to) {
+    int digits = from->type == EI_FIELD_BYTE ? 3 : 5;
+    return is_integer(from) && from->type < EI_FIELD_INT && to->type == EI_FIELD_DECIMAL &&
+           to->precision - to->scale >= digits;
+}
+
 static int read_keys(struct ei_arena *a, struct ei_field *f, json_object *keys, bool mapped,
                      struct ei_error *e) {
     EI_DOC_EACH(change, ei_doc_member(keys, EI_DELTA_TYPE_CHANGES), "") {
         const char *from = ei_doc_text(change, "fromType"), *to = ei_doc_text(change, "toType");
         struct ei_field narrow = type_named(a, from), wide = type_named(a, to);
-        if (!ei_delta_widens(&narrow, &wide) && !ei_field_same_type(&narrow, &wide))
+        if (!ei_delta_widens(&narrow, &wide) && !ei_field_same_type(&narrow, &wide) &&
+            !widened_in_preview(&narrow, &wide))
             return ei_fail(e, EI_UNSUPPORTED,
                            "the column %s was changed from %s to %s, which Eider cannot read",
                            f->name, from, to);
