@@ -65,6 +65,16 @@ static void add_named(struct listing *l) {
         add(l, ei_table_at_version(l->m, &s->tables[i], l->request->version));
 }
 
+/* Turns at a Delta or Iceberg table go by its directory, which has no entry. */
+static void add_turn(struct listing *l) {
+    Eider__V1__CatalogEntry *entry = ei_arena_calloc(&l->memory, 1, sizeof *entry);
+    eider__v1__catalog_entry__init(entry);
+    entry->name = l->request->name;
+    entry->turn = ei_table_turn_kind(l->m, entry->name);
+    EI_GROW(l->reply.entries, l->reply.n_entries, l->capacity);
+    l->reply.entries[l->reply.n_entries++] = entry;
+}
+
 /* Returns whether it stopped before the end. */
 static bool add_page(struct listing *l, size_t max_entries, size_t max_bytes) {
     const struct ei_state *s = &l->m->state;
@@ -108,7 +118,7 @@ void ei_tables_on_list(struct ei_session *session, const struct ei_message *msg)
     l.reply.partial = true;
     switch (request->scope) {
     case EIDER__V1__CATALOG_SCOPE__CATALOG_NAME:
-        add_named(&l);
+        (request->brief ? add_turn : add_named)(&l);
         break;
     case EIDER__V1__CATALOG_SCOPE__CATALOG_PAGE:
         l.reply.more =

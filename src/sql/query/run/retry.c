@@ -4,14 +4,22 @@
 #include "sql/query/run/query.h"
 
 #include "foundation/base/mem.h"
+#include "sql/query/catalog/master_calls.h"
 #include "storage/table/transaction.h"
 
 #include <stdlib.h>
 
 #define CONFLICTS_MAX 1000 /* of one statement; each time another one has succeeded */
 
-/* The managed table whose rows it writes, or NULL. */
+static const struct ei_transaction *transaction_of(const struct ei_query *q) {
+    return q->prepared.write != NULL ? q->prepared.write->transaction : NULL;
+}
+
+/* The table whose rows it writes, or NULL. One with a log of its own goes by its directory, because
+ * it may have several names or none. */
 static const char *table_of(const struct ei_query *q) {
+    if (transaction_of(q) != NULL)
+        return transaction_of(q)->directory;
     if (q->rewrite.table != NULL)
         return q->rewrite.table;
     return q->prepared.write != NULL && q->prepared.definition != NULL ? q->prepared.definition->key
@@ -71,16 +79,34 @@ static void abort_work(struct ei_query *q) {
     ei_write_abort(q->prepared.write);
 }
 
+/* Turns are only for fairness, so without an answer there is none. */
+static Eider__V1__TurnKind turn_at_directory(struct ei_query *q, const char *directory) {
+    Eider__V1__CatalogList request = EIDER__V1__CATALOG_LIST__INIT;
+    request.scope = EIDER__V1__CATALOG_SCOPE__CATALOG_NAME;
+    request.name = (char *)(uintptr_t)directory;
+    request.brief = true; /* by name, that asks only for the turn */
+    request.asker = q->catalog->asker;
+    Eider__V1__CatalogListReply *reply =
+        ei_master_call(q->host->calls, &request.base, &(struct ei_error){0});
+    const Eider__V1__CatalogEntry *entry = ei_catalog_reply_find(reply, directory);
+    Eider__V1__TurnKind turn = entry != NULL ? entry->turn : EIDER__V1__TURN_KIND__TURN_NONE;
+    eider__v1__catalog_list_reply__free_unpacked(reply, NULL);
+    return turn;
+}
+
 void ei_retry_find_turn(struct ei_query *q) {
     const char *table = table_of(q);
+    if (transaction_of(q) != NULL) {
+        q->turn = turn_at_directory(q, table);
+        return;
+    }
     const Eider__V1__CatalogEntry *entry =
         table != NULL ? ei_catalog_find(q->catalog, table) : NULL;
     q->turn = entry != NULL ? entry->turn : EIDER__V1__TURN_KIND__TURN_NONE;
 }
 
 bool ei_retry_wait_for_turn(struct ei_query *q) {
-    const struct ei_transaction *t =
-        q->prepared.write != NULL ? q->prepared.write->transaction : NULL;
+    const struct ei_transaction *t = transaction_of(q);
     bool appends = t != NULL
                        ? t->operation == EI_OPERATION_APPEND
                        : q->rewrite.table == NULL && q->writer.merges == NULL && !replaces_table(q);
