@@ -202,6 +202,17 @@ def test_merges_against_duckdb():
         CLUSTER.check_against_oracle(f"FROM {table}", oracle_query=f"FROM '{path}'")
 
 
+def test_a_merge_is_written_by_many_tasks():
+    deletes = "WHEN NOT MATCHED BY SOURCE AND t.k = 9 THEN DELETE"
+    for kind, properties, clause in sample([("delta", {}, ""), ("delta", FEED, deletes), ("iceberg", {}, "")], 3):
+        t = Table(kind, "id LONG, k LONG", properties=properties)
+        t.save("SELECT id, 0L AS k FROM range(3000)", "append", maxRecordsPerFile=500)
+        CLUSTER.sql(f"MERGE INTO {t.native} t USING (SELECT range * 100 AS id, 1 AS k FROM range(40)) s ON t.id = s.id "
+                    f"WHEN MATCHED THEN UPDATE SET * WHEN NOT MATCHED THEN INSERT * {clause}")
+        same(rows(f"SELECT count(*), sum(k) FROM {t}"), [(3010, 40)])
+        assert len(t.files()) > 2, t.files()
+
+
 def test_merge_of_a_random_source():
     t = Table("delta")
     t.save("SELECT id, 0 n FROM range(30)", "error", maxRecordsPerFile=1)
@@ -395,6 +406,21 @@ def test_concurrent_writers():
     with ThreadPoolExecutor(3) as pool:
         list(pool.map(lambda n: t.save(f"SELECT {n} n", "append"), range(3)))
     t.has((0,), (1,), (2,))
+
+
+@full_only
+def test_appends_do_not_starve_a_change():
+    """It has no name in the catalog, and the UPDATE takes longer than many appends."""
+    t = Table("delta", "n BIGINT")
+    t.run("INSERT INTO @ VALUES (0)")
+    slow = "(SELECT count(*) FROM range(3000000) WHERE md5(range::VARCHAR) > '')"
+    with ThreadPoolExecutor(1) as pool:
+        update, appends = pool.submit(CLUSTER.sql, f"UPDATE {t.native} SET n = {slow} WHERE n % 2 = 0"), 0
+        while not update.done():
+            t.run("INSERT INTO @ VALUES (1)")
+            appends += 1
+    update.result()
+    t.has((3000000,), *[(1,)] * appends)
 
 
 def test_columns_move_during_an_update():

@@ -47,6 +47,12 @@ static bool may_match(const struct ei_dml *m) {
                            first_action(m, EI_DML_BOTH) == NULL && !ei_dml_only_inserts(m));
 }
 
+/* One scan of the target gives both the rows that match and those that are copied. */
+static bool keeps_unmatched(const struct ei_dml *m) {
+    return m->t != NULL && !ei_dml_has_one_job(m) && may_match(m) && needs_pairs(m) &&
+           !ei_dml_has(m, EI_DML_ONLY_TARGET);
+}
+
 /* Unlike a list of aliases, this lets the planner filter the scan by the keys of the source. */
 static void put_renamed(const struct ei_dml *m, struct ei_buf *sql) {
     ei_buf_puts(sql, "(SELECT ");
@@ -97,6 +103,13 @@ static void put_rows(const struct ei_dml *m, enum ei_dml_side side, struct ei_bu
     else
         ei_buf_printf(sql, "eider_source AS %s", m->source_alias);
     ei_buf_printf(sql, " ON %s", m->on);
+}
+
+static void put_all_rows(const struct ei_dml *m, struct ei_buf *sql) {
+    ei_buf_puts(sql, " FROM ");
+    put_target(m, sql);
+    ei_buf_printf(sql, " LEFT JOIN (SELECT *, true AS eider_matches FROM eider_source) AS %s ON %s",
+                  m->source_alias, m->on);
 }
 
 /* The number of the first clause that applies, from 1: negative if it deletes, 0 if none does. */
@@ -218,6 +231,8 @@ static bool applies(const struct ei_dml *m, enum ei_dml_side side, const struct 
 
 /* Are rows written to which no clause has done anything? */
 static bool copies_rows(const struct ei_dml *m, enum ei_dml_side side) {
+    if (side == EI_DML_BOTH && keeps_unmatched(m))
+        return true;
     for (size_t i = 0; i < m->count; i++) {
         const struct ei_dml_action *a = &m->actions[i];
         if (a->side == side && (a->what == EI_DML_NOTHING || a->condition == NULL))
@@ -294,13 +309,16 @@ static void put_details(const struct ei_dml *m, bool exists, const char *choice,
 static void put_branch(const struct ei_dml *m, enum ei_dml_side side, struct ei_buf *sql) {
     struct ei_buf choice = {0};
     bool outer = m->joins_once && side == EI_DML_BOTH;
+    bool keeps = side == EI_DML_BOTH && keeps_unmatched(m);
+    if (keeps)
+        ei_buf_printf(&choice, "CASE WHEN %s.eider_matches IS NULL THEN 0 ELSE ", m->source_alias);
     if (outer) {
         ei_buf_printf(&choice, "CASE WHEN %s.eider_file IS NULL THEN ", m->alias);
         put_choice(m, EI_DML_ONLY_SOURCE, &choice);
         ei_buf_puts(&choice, " ELSE ");
     }
     put_choice(m, side, &choice);
-    ei_buf_puts(&choice, outer ? " END" : "");
+    ei_buf_puts(&choice, outer || keeps ? " END" : "");
     const char *chosen = side == EI_DML_BOTH ? choice.data : "eider_choice";
     bool packs = side == EI_DML_BOTH && choice.len * m->table->columns.count > REPEATED_BYTES_MAX;
     for (size_t i = 0; i < m->table->columns.count; i++) {
@@ -319,7 +337,10 @@ static void put_branch(const struct ei_dml *m, enum ei_dml_side side, struct ei_
         put_details(m, side != EI_DML_ONLY_SOURCE, chosen, sql);
     if (side != EI_DML_BOTH)
         ei_buf_printf(sql, " FROM (SELECT *, %s AS eider_choice", choice.data);
-    put_rows(m, side, sql);
+    if (keeps)
+        put_all_rows(m, sql);
+    else
+        put_rows(m, side, sql);
     if (side == EI_DML_ONLY_TARGET && marks_rows(m))
         put_only_condition(m, sql);
     if (side != EI_DML_BOTH)
@@ -334,22 +355,39 @@ static void put_branch(const struct ei_dml *m, enum ei_dml_side side, struct ei_
     ei_buf_release(&choice);
 }
 
-const char *ei_dml_result(struct ei_arena *a, const struct ei_dml *m) {
+static bool has_branch(const struct ei_dml *m, enum ei_dml_side side) {
     bool copies = !marks_rows(m) && !ei_dml_only_inserts(m);
-    const bool wanted[] = {
-        [EI_DML_BOTH] = copies ? may_match(m) && (!deletes_all_matches(m) || records_changes(m))
-                               : ei_dml_has(m, EI_DML_BOTH),
-        [EI_DML_ONLY_SOURCE] = ei_dml_has(m, EI_DML_ONLY_SOURCE) && !m->joins_once,
-        [EI_DML_ONLY_TARGET] = copies || ei_dml_has(m, EI_DML_ONLY_TARGET)};
+    if (side == EI_DML_ONLY_SOURCE)
+        return ei_dml_has(m, side) && !m->joins_once;
+    if (!copies)
+        return ei_dml_has(m, side);
+    return side == EI_DML_BOTH ? may_match(m) && (!deletes_all_matches(m) || records_changes(m))
+                               : !keeps_unmatched(m);
+}
+
+static unsigned count_unions(const struct ei_dml *m) {
+    int branches = has_branch(m, EI_DML_BOTH) + has_branch(m, EI_DML_ONLY_SOURCE) +
+                   has_branch(m, EI_DML_ONLY_TARGET);
+    return branches > 1 ? (unsigned)branches - 1 : 0;
+}
+
+/* The planner spreads a UNION ALL over tasks only in a FROM. */
+static bool spreads_union(const struct ei_dml *m) {
+    return m->t != NULL && m->t->layout.distributes && m->t->layout.spec.count > 0 &&
+           count_unions(m) > 0;
+}
+
+const char *ei_dml_result(struct ei_arena *a, const struct ei_dml *m) {
     struct ei_buf sql = {0};
-    const char *between = "";
+    const char *between = spreads_union(m) ? "SELECT * FROM (" : "";
     put_with(m, &sql);
-    for (size_t side = 0; side < EI_ARRAY_LEN(wanted); side++)
-        if (wanted[side]) {
+    for (enum ei_dml_side side = EI_DML_BOTH; side <= EI_DML_ONLY_TARGET; side++)
+        if (has_branch(m, side)) {
             ei_buf_puts(&sql, between);
-            put_branch(m, (enum ei_dml_side)side, &sql);
+            put_branch(m, side, &sql);
             between = " UNION ALL ";
         }
+    ei_buf_puts(&sql, spreads_union(m) ? ") AS branches" : "");
     return ei_arena_adopt(a, sql.data);
 }
 
@@ -370,6 +408,7 @@ void ei_dml_describe(struct ei_arena *a, const struct ei_dml *m, struct ei_row_s
                                   (int)action_of(&m->actions[i]));
     rows->action =
         ei_arena_printf(a, "CASE abs(c%zu)%s ELSE %d END", width, actions, EI_ROW_UNCHANGED);
+    rows->unions = spreads_union(m) ? 0 : count_unions(m);
     rows->counts_inserts =
         m->t->metrics.copied == EI_COUNT_UNKNOWN && ei_dml_has(m, EI_DML_ONLY_SOURCE);
     for (size_t i = marks_rows(m) ? 0 : 2; i < (keeps_lineage(m) ? 4U : 2U); i++)

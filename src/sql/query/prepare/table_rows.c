@@ -464,6 +464,6 @@ int ei_table_write_rows(struct ei_table_write *x, const struct ei_row_source *ro
         key = TEXT("hash(%s) >> 1", joined(a, keys_of(x, rows->values), ", "));
     if (ei_property(x->t->options, "oneTask") != NULL)
         tasks = 1;
-    ei_output_attach_parts(x->out->spec, x->out->write, rows->query, key, tasks, &f);
+    ei_output_attach_parts(x->out->spec, x->out->write, rows, key, tasks, &f);
     return 0;
 }

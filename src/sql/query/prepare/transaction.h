@@ -30,6 +30,7 @@ struct ei_row_source {
     const char *file, *position, *row_id, *row_version;
     const char *group, *group_files; /* of a compaction, and how many files it should become */
     bool counts_inserts;
+    unsigned unions; /* the query is so many UNION ALL of plain SELECTs, in any order of rows */
 };
 
 /* ---- transaction.c ---- */
@@ -75,10 +76,10 @@ int ei_table_write_import(struct ei_table_write *x, const struct ei_table_defini
 
 /* ---- write/output.c ---- */
 
-/* The last stage gets `files`. With a `key` over its columns, or with one task, a new stage does.
- */
+/* The last stage gets `files`, or each branch of rows->unions does. With a `key` over its columns,
+ * or with one task, a new stage does. */
 void ei_output_attach_parts(Eider__V1__JobSpec *spec, const struct ei_write *w,
-                            const struct ei_plan_schema *query, const char *key, uint32_t tasks,
+                            const struct ei_row_source *rows, const char *key, uint32_t tasks,
                             const Eider__V1__FileOutput *files);
 
 #endif

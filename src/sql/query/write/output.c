@@ -251,20 +251,69 @@ static void distribute(Eider__V1__JobSpec *spec, const struct ei_plan_schema *qu
     ei_buf_release(&names);
 }
 
+static size_t count_readers(const Eider__V1__JobSpec *spec, uint32_t stage) {
+    size_t readers = 0;
+    for (size_t i = 0; i < spec->n_stages; i++)
+        for (size_t k = 0; k < spec->stages[i]->n_exchanges; k++)
+            readers += spec->stages[i]->exchanges[k]->stage == stage;
+    return readers;
+}
+
+/* Of a stage that ends a UNION ALL: has the planner given each side a stage of its own? */
+static bool gathers_two_sides(const Eider__V1__JobSpec *spec, const Eider__V1__StageSpec *s) {
+    bool does = strcmp(s->name, "combine") == 0 && s->tasks == 1 && s->n_exchanges == 2;
+    for (size_t i = 0; does && i < s->n_exchanges; i++) {
+        const Eider__V1__StageSpec *side = spec->stages[s->exchanges[i]->stage];
+        does = side->output == EIDER__V1__DISTRIBUTION__DISTRIBUTION_GATHER &&
+               side->n_columns == s->n_columns && count_readers(spec, side->id) == 1;
+    }
+    return does;
+}
+
+static void read_list(Eider__V1__ExchangeInput *in, const struct ei_write *w) {
+    for (size_t i = 0; i < in->n_columns; i++)
+        eider__v1__column__free_unpacked(in->columns[i], NULL);
+    in->n_columns = list_width(w);
+    in->columns = ei_realloc(in->columns, in->n_columns * sizeof *in->columns);
+    for (size_t i = 0; i < in->n_columns; i++)
+        in->columns[i] = new_column(ei_strdup(LIST_COLUMNS[i][0]), LIST_COLUMNS[i][1]);
+}
+
+/* One task would get all rows of a UNION ALL. So its sides write them, and it gets their lists. */
+static void attach_parts(const Eider__V1__JobSpec *spec, Eider__V1__StageSpec *s, unsigned unions,
+                         const struct ei_write *w, const Eider__V1__FileOutput *files) {
+    bool divides = unions > 0 && gathers_two_sides(spec, s);
+    drop_alternative(s);
+    set_list_columns(s, w);
+    s->steady = false;
+    if (!divides) {
+        s->files = ei_message_copy(&files->base);
+        ei_message_set(&s->files->directory, w->staging);
+        return;
+    }
+    Eider__V1__ExchangeInput *const *in = s->exchanges;
+    for (size_t i = 0; i < 2; i++) {
+        bool left = in[i]->stage < in[1 - i]->stage;
+        attach_parts(spec, spec->stages[in[i]->stage], left ? unions - 1 : 0, w, files);
+        read_list(in[i], w);
+    }
+    ei_message_adopt(&s->sql, ei_asprintf("SELECT * FROM %s UNION ALL SELECT * FROM %s",
+                                          in[0]->name, in[1]->name));
+}
+
 void ei_output_attach_parts(Eider__V1__JobSpec *spec, const struct ei_write *w,
-                            const struct ei_plan_schema *query, const char *key, uint32_t tasks,
+                            const struct ei_row_source *rows, const char *key, uint32_t tasks,
                             const Eider__V1__FileOutput *files) {
     Eider__V1__StageSpec *last = spec->stages[spec->n_stages - 1];
+    Eider__V1__FileOutput output = *files;
+    output.width = (uint32_t)rows->query->count;
     drop_alternative(last);
     if (last->tasks > 1 && tasks == 1)
-        gather(spec, query);
+        gather(spec, rows->query);
     else if (last->tasks > 1 && key != NULL)
-        distribute(spec, query, key, EI_MIN(tasks > 0 ? tasks : last->tasks, WRITERS_MAX));
-    last = spec->stages[spec->n_stages - 1];
-    set_list_columns(last, w);
-    last->files = ei_message_copy(&files->base);
-    last->files->width = (uint32_t)query->count;
-    ei_message_set(&last->files->directory, w->staging);
+        distribute(spec, rows->query, key, EI_MIN(tasks > 0 ? tasks : last->tasks, WRITERS_MAX));
+    attach_parts(spec, spec->stages[spec->n_stages - 1],
+                 tasks != 1 && key == NULL ? rows->unions : 0, w, &output);
     ei_message_adopt(&spec->plan_text, ei_asprintf("%swrites: %s into %s\n", spec->plan_text,
                                                    w->format->name, w->target));
 }
