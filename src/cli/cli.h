@@ -118,6 +118,8 @@ int ei_cmd_store_restore(struct ei_cli *c);
 int ei_cmd_store_balance(struct ei_cli *c);
 int ei_cmd_store_webhdfs(struct ei_cli *c);
 int ei_cmd_ui(struct ei_cli *c);
+/* Of the first gateway that has one; that is then the one to be asked. */
+int ei_cli_spark_port(const struct ei_cluster_address *a, int64_t *port, struct ei_error *e);
 int ei_cmd_spark(struct ei_cli *c);
 int ei_cmd_spark_home(struct ei_cli *c);
 int ei_cmd_spark_connection(struct ei_cli *c);

@@ -55,6 +55,7 @@ static const struct ei_cli_option JOIN_OPTIONS[] = {
     {"listen", 0, "HOST:PORT", "worker address (default: any free port)"},
     {"master-listen", 0, "HOST:PORT", "master address (default: port 7700)"},
     {"gateway-listen", 0, "HOST:PORT", "gateway address (default: port 7701)"},
+    {"spark-port", 0, "N", "Spark Connect port (default: that of the other gateways; 0 = none)"},
     SERVICE_OPTION,
     {NULL, 0, NULL, NULL},
 };

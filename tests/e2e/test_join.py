@@ -62,7 +62,7 @@ def test_three_machines():
         assert first.cli("down").returncode == 0
         second.stop()
         done = run([EIDER, "up"], env={"EIDER_DATA_DIR": first.directory, "EIDER_TEST_READY_MS": "1000"})
-        assert done.returncode == 124 and "start those of the other machines first" in done.stderr, done
+        assert done.returncode == 124 and "start the other machines" in done.stderr, done
         second.start("master", for_masters)
         third.start("master", "used@nowhere:1")
         done = first.cli("up")

@@ -1,10 +1,12 @@
 """Three machines in three commands: `cluster init`, and `eider join` on the others."""
+import contextlib
 import json
 import os
 import re
+import signal
 import socket
 
-from harness import EIDER, main, processes_of, run, temporary, wait_until
+from harness import EIDER, full_only, main, processes_of, run, temporary, wait_until
 
 
 def free_port():
@@ -53,18 +55,54 @@ def test_three_machines():
                     keys.add((os.path.relpath(top, home)[0], f.read()))
         assert len(keys) == 4 and len({key for _, key in keys}) == 1, "all can run functions in Python"
         wait_until(lambda: on(first, "master", "list").count("voter") == 2, 30, "two masters vote beside the leader")
+        port = re.search(r"sc://localhost:(\d+)", said)[1]
+        for machine in (second, fourth):
+            with open(os.path.join(machine, "joined"), encoding="utf-8") as f:
+                assert f"spark-port={port}" in f.read()
         on(first, "down")
         wait_until(lambda: run([EIDER, "sql", "SELECT 1"], env={"EIDER_DATA_DIR": second}).returncode == 0, 30,
                    "the others go on without the first")
         on(fourth, "leave")
         wait_until(lambda: "d" not in alive(second, "worker"), 30, "it has left")
         on(fourth, "join")
+        assert f":{port}/;use_ssl" in on(second, "spark"), "the port that the first machine has left is taken over"
         assert "d" in alive(fourth, "worker")
     finally:
         for machine in (second, third, fourth):
             run([EIDER, "leave"], timeout=60, env={"EIDER_DATA_DIR": machine})
         run([EIDER, "down"], env={"EIDER_DATA_DIR": first})
     wait_until(lambda: not processes_of(home), 10, "nothing is left")
+
+
+@full_only
+def test_any_order_after_a_power_failure():
+    home = temporary()
+    first, second, third = (os.path.join(home, name) for name in "abc")
+
+    def cut_power():
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            for pid in processes_of(home):  # their groups also hold the shells that would start them again
+                with contextlib.suppress(ProcessLookupError):
+                    assert os.getpgid(pid) != os.getpgid(0)
+                    os.killpg(os.getpgid(pid), number)
+        wait_until(lambda: not processes_of(home), 10, "nothing is left")
+
+    try:
+        said = on(first, "cluster", "init", "--address", "127.0.0.1", "--port", str(free_port()), "--cores", "1",
+                  "--gateway-port", str(free_port()), "--spark-port", "0")
+        for machine in (second, third):
+            on(machine, "join", re.search(r"eider join (\S+)", said)[1], "--name", os.path.basename(machine),
+               "--cores", "1", "--master-listen", place(), "--gateway-listen", place())
+        wait_until(lambda: on(first, "master", "list").count("voter") == 2, 30, "two masters vote beside the leader")
+        for early, command, code in ((second, "join", 0), (first, "up", 124)):
+            cut_power()
+            said = on(early, command, code=code)
+            assert "start the other machines" in said, said
+            on(third, "join")
+            wait_until(lambda: len(alive(third, "worker")) == 2, 60, "the worker that has waited registers")
+            assert on(early, "sql", "-o", "csv", "SELECT 42 AS a") == "a\n42\n"
+    finally:
+        cut_power()
 
 
 if __name__ == "__main__":

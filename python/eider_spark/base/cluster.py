@@ -1,6 +1,7 @@
 """The driver's connection to the cluster: REST over connections that stay open, and the `eider` command."""
 from __future__ import annotations
 
+import contextlib
 import functools
 import http.client
 import json
@@ -148,6 +149,14 @@ class Cluster:
         self._idle[role].append(link)
         return result
 
+    def _learn_gateways(self, role: str = "gateways") -> None:
+        """Adds those that have come since the program, or `eider connect`, began."""
+        if role == "gateways" and self.connection["remote"]:
+            with contextlib.suppress(ClusterError):
+                known = self.connection[role]
+                fresh = self.call("masters", "GET", "/v1/client", patient=False)[role]
+                self.connection[role] = known + [address for address in fresh if address not in known]
+
     def send(self, role: str, method: str, path: str, body: bytes | None = None,
              patient: bool = True) -> tuple[str, bytes]:
         """The content type and body of the answer. The request must be safe to repeat."""
@@ -166,6 +175,7 @@ class Cluster:
                 raise problem
             self.connection[role] = self.connection[role][1:] + self.connection[role][:1]
             self._idle[role] = []
+            self._learn_gateways(role)
             time.sleep(0.2)
 
     def call(self, role: str, method: str, path: str, body: Any = None, patient: bool = True) -> Any:
@@ -183,6 +193,7 @@ class Cluster:
         """The address of Spark Connect."""
         if self.connection.get("spark"):
             return str(self.connection["spark"])
+        self._learn_gateways()
         for _ in self.connection["gateways"]:
             port = self.call("gateways", "GET", "/v1/spark")["port"]
             gateways = self.connection["gateways"]
@@ -194,7 +205,7 @@ class Cluster:
                 return f"sc://{host}:{port}/;use_ssl=true;token={self.connection['token']}"
             self.connection["gateways"], self._idle["gateways"] = gateways[1:] + gateways[:1], []
         raise ClusterError("not_found", "no gateway of this cluster serves DataFrames: open a port for them with "
-                           "`eider up --spark-port 15002`")
+                           "--spark-port 15002 of `eider up` or `eider join`")
 
 
 @functools.lru_cache(maxsize=None)

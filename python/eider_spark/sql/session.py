@@ -111,8 +111,14 @@ def _begin(options: dict[str, Any]) -> Any:
 
 
 def _current_session() -> Any:
-    module = sys.modules.get(_CLIENT)
-    return module and (module.SparkSession.getActiveSession() or module.SparkSession._default_session)
+    """One that was lost with its gateway makes room for a new one."""
+    if _CLIENT not in sys.modules:
+        return None
+    remote = sys.modules[_CLIENT].SparkSession
+    for owner, name in ((remote, "_default_session"), (remote._active_session, "session")):
+        if getattr(getattr(owner, name, None), "is_stopped", False):
+            setattr(owner, name, None)
+    return remote.getActiveSession() or remote._default_session
 
 
 def _connect(options: dict[str, Any], anew: bool = False) -> Any:

@@ -2,6 +2,7 @@
 #include "cli/order.h"
 #include "cli/program.h"
 
+#include "cluster/client/client_file.h"
 #include "foundation/base/mem.h"
 #include "foundation/os/os.h"
 #include "foundation/rpc/address.h"
@@ -39,8 +40,7 @@ static void show_elsewhere(const struct ei_cli *c, const struct ei_cluster_addre
 
 /* ---- a machine that was connected ---- */
 
-/* From the first gateway that has one. */
-static int find_port(const struct ei_cluster_address *a, int64_t *port, struct ei_error *e) {
+static int ask_gateways(const struct ei_cluster_address *a, int64_t *port, struct ei_error *e) {
     *port = 0;
     for (size_t i = 0; i < a->gateways->count && *port == 0; i++) {
         struct json_object *o = NULL;
@@ -51,15 +51,24 @@ static int find_port(const struct ei_cluster_address *a, int64_t *port, struct e
         *port = ei_cli_int(o, "port");
         json_object_put(o);
     }
-    return *port != 0 ? 0
-                      : ei_fail(e, EI_NOT_FOUND,
-                                "no gateway of this cluster serves Spark Connect: an administrator "
-                                "can enable it with `eider up --spark-port 15002`");
+    return 0;
+}
+
+/* A gateway that was down at some time may have left the list, so the masters are asked, too. */
+int ei_cli_spark_port(const struct ei_cluster_address *a, int64_t *port, struct ei_error *e) {
+    int rc = ask_gateways(a, port, e);
+    if (rc == 0 && *port == 0 && a->connected && ei_client_learn(a, true) == 0)
+        rc = ask_gateways(a, port, e);
+    if (rc != 0 || *port != 0)
+        return rc;
+    return ei_fail(e, EI_NOT_FOUND,
+                   "no gateway of this cluster serves Spark Connect: an administrator can enable "
+                   "it with --spark-port 15002 of `eider up` or `eider join`");
 }
 
 static int show_connected(const struct ei_cluster_address *a, struct ei_error *e) {
     int64_t port;
-    if (find_port(a, &port, e) != 0)
+    if (ei_cli_spark_port(a, &port, e) != 0)
         return -1;
     const char *gateway = ei_masters_now(a->gateways);
     (void)printf("pip install pyspark-client pandas pyarrow\n"
@@ -102,7 +111,7 @@ static char *address_of(const struct ei_cli *c) {
         address = ei_strdup(a.spark);
     else if (rc == 0 && !a.connected)
         (void)no_port(&e);
-    else if (rc == 0 && find_port(&a, &port, &e) == 0)
+    else if (rc == 0 && ei_cli_spark_port(&a, &port, &e) == 0)
         address = ei_asprintf("sc://localhost:%lld", (long long)port);
     if (rc == 0)
         ei_cluster_address_release(&a);

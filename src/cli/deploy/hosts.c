@@ -28,6 +28,7 @@ static const struct {
     {"name", 0},
     {"master-listen", 1 << EI_DEPLOY_MASTER},
     {"gateway-listen", OF_GATEWAY},
+    {"spark-port", OF_GATEWAY},
 };
 
 void ei_deploy_hosts_release(struct ei_deploy_hosts *h) {
@@ -62,7 +63,7 @@ static int set(struct ei_deploy_host *h, const char *word, const char *value, st
     if (i == EI_ARRAY_LEN(SETTINGS))
         return ei_fail(e, EI_USAGE,
                        "there is no setting '%.*s': use name, cores, memory, label, resource, "
-                       "listen, master-listen, gateway-listen, accounts or tables-dir",
+                       "listen, master-listen, gateway-listen, spark-port, accounts or tables-dir",
                        (int)n, word);
     value++;
     if (strcmp(SETTINGS[i].name, "name") == 0)

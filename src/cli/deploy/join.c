@@ -47,16 +47,15 @@ static int read_arguments(struct joining *j, struct ei_error *e) {
 }
 
 static void describe(const struct joining *j, struct ei_buf *line) {
-    static const char *const SETTINGS[] = {"name",     "cores",  "memory",        "label",
-                                           "resource", "listen", "master-listen", "gateway-listen"};
     char host[256] = "";
     (void)gethostname(host, sizeof host - 1);
     bool master = strncmp(j->token, EI_JOIN_KIND_MASTER ".", strlen(EI_JOIN_KIND_MASTER ".")) == 0;
     ei_buf_printf(line, "%s %sworker gateway", host, master ? "master " : "");
-    for (size_t i = 0; i < EI_ARRAY_LEN(SETTINGS); i++) {
+    for (const struct ei_cli_option *o = j->c->command->options; o->name != NULL; o++) {
         size_t at = 0;
-        for (const char *value; (value = ei_cli_each(j->c, SETTINGS[i], &at)) != NULL;)
-            ei_buf_printf(line, " %s=%s", SETTINGS[i], value);
+        for (const char *value; (value = ei_cli_each(j->c, o->name, &at)) != NULL;)
+            if (strcmp(o->name, "service") != 0)
+                ei_buf_printf(line, " %s=%s", o->name, value);
     }
 }
 
@@ -119,7 +118,26 @@ static bool is_connected(const char *data_dir) {
     return is;
 }
 
-static int join(struct joining *j, const struct ei_buf *line) {
+static bool waits(const struct joining *j) {
+    const char *did = j->d.results[0].did.data;
+    return did != NULL && strstr(did, " waits ") != NULL;
+}
+
+/* A new gateway serves Spark Connect on the port that the cluster's other gateways have. */
+static void inherit_spark_port(struct joining *j, struct ei_buf *line) {
+    int64_t port;
+    if (j->token == NULL || j->d.cluster == NULL || ei_cli_get(j->c, "spark-port") != NULL ||
+        ei_cli_spark_port(j->d.cluster, &port, &(struct ei_error){0}) != 0)
+        return;
+    struct ei_buf *options = &j->d.hosts.items[0].options[EI_DEPLOY_GATEWAY];
+    ei_buf_printf(options, "%s--spark-port %lld", options->len > 0 ? " " : "", (long long)port);
+    char *before = ei_buf_steal(line);
+    int end = (int)strcspn(before, "#\n");
+    ei_buf_printf(line, "%.*s spark-port=%lld %s", end, before, (long long)port, before + end);
+    free(before);
+}
+
+static int join(struct joining *j, struct ei_buf *line) {
     struct ei_error e = {0};
     struct ei_cluster_address cluster = {0};
     bool master = (j->d.hosts.items[0].roles & MASTER) != 0;
@@ -137,9 +155,10 @@ static int join(struct joining *j, const struct ei_buf *line) {
     if (code != 0)
         return code;
     j->d.cluster = ei_cluster_find(j->data_dir, &cluster, NULL) == 0 ? &cluster : NULL;
+    inherit_spark_port(j, line);
     if (serve(j, ~MASTER, master && j->d.cluster != NULL ? NULL : token, &e) != 0 ||
         ei_write_file_atomic(j->joined_path, 0600, line->data, line->len, &e) != 0 ||
-        (j->d.cluster != NULL && ei_deploy_await_workers(&j->d, &e) != 0))
+        (j->d.cluster != NULL && !waits(j) && ei_deploy_await_workers(&j->d, &e) != 0))
         code = ei_cli_fail(&e);
     else if (j->d.results[0].e.code != EI_OK)
         code = ei_cli_fail(&j->d.results[0].e);
@@ -148,7 +167,8 @@ static int join(struct joining *j, const struct ei_buf *line) {
             "%s: %s%s\n%s\n", j->d.hosts.items[0].name, j->d.results[0].did.data,
             j->d.no_units ? "; after a restart of this machine run `eider join` again"
                           : ", as services",
-            j->d.cluster != NULL
+            waits(j) ? "start the other machines; this one joins them by itself"
+            : j->d.cluster != NULL
                 ? "try  eider status"
                 : "to use the cluster from here, run `eider user add NAME` on the first machine");
     ei_cluster_address_release(&cluster);

@@ -109,6 +109,9 @@ start_unit() { # role state options
 StandardError=append:$2.log" | install_unit "eider-deployed-$1"
 }
 
+is_member() { [ -e "$mine/$1/cluster" ]; }
+waited=no
+
 start_keeper() { # role state options
     exec 9>"$2.lock"
     flock -n 9 || fail "somebody else is starting its $1"
@@ -118,6 +121,8 @@ start_keeper() { # role state options
         --name "$name" $3 </dev/null >>"$2.log" 2>&1 &
     exec 9>&-
     left=600
+    if [ $known = yes ] && [ "$how" = started ]; then left=200; fi
+    if [ $waited = yes ]; then left=10; fi
     until grep -q ports "$2.ready"; do
         left=$((left - 1))
         if [ $left = 0 ] || is_free "$2"; then return 1; fi
@@ -126,11 +131,17 @@ start_keeper() { # role state options
 }
 
 start() { # role state options
+    known=no
+    if is_member "$1"; then known=yes; fi
     (umask 077; printf '%s\n' "$token" >"$2.token")
     if [ $has_units = yes ]; then start_unit "$@"; else start_keeper "$@"; fi
     started=$?
     rm -f "$2.token"
-    if [ $started != 0 ]; then
+    # After a power failure the other machines may come at any time, and need this one.
+    if [ $started != 0 ] && [ $known$has_units = yesno ] && [ "$how" = started ] && runs "$1" "$2"; then
+        how="waits for a majority of the masters"
+        waited=yes
+    elif [ $started != 0 ]; then
         why=$(tail -n 1 "$2.log" | sed 's/^[^ ]*Z *[a-z]* *[^ ]* *//')
         if [ $has_units = yes ] || runs "$1" "$2"; then stop "$1" "$2"; fi
         fail "the $1 did not start: $why"
@@ -181,7 +192,7 @@ case $action in
                 fi
                 stop "$role" "$state"
                 how="started again"
-            elif [ ! -e "$mine/$role/cluster" ] && [ -z "$token" ]; then
+            elif ! is_member "$role" && [ -z "$token" ]; then
                 echo "want token"
                 exit 0
             fi

@@ -10,6 +10,7 @@
 #define EI_CLUSTER_FILE "cluster.json" /* every process with pid and start time */
 #define EI_HOST_FILE "host"            /* address of a cluster that other machines may join */
 #define EI_CLIENT_FILE "client.json"   /* how clients reach the cluster, mode 0600 */
+#define EI_WAITING_FILE "waiting"      /* `eider up` has left the processes waiting for masters */
 
 int ei_supervisor_main(int argc, char **argv);
 

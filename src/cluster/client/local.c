@@ -62,14 +62,27 @@ static void hand_over(pid_t supervisor) {
     ei_notify(text);
 }
 
-int ei_local_start(const struct ei_local_options *o, struct ei_error *e) {
-    if (ei_client_check_own(o->data_dir, e) != 0)
+static bool is_waiting(const char *data_dir, bool forget) {
+    char *path = ei_path_join(data_dir, EI_WAITING_FILE);
+    bool is = (forget ? unlink(path) : access(path, F_OK)) == 0;
+    free(path);
+    return is;
+}
+
+/* A start that was left waiting may be repeated. */
+static int prepare(const char *data_dir, struct ei_error *e) {
+    if (ei_client_check_own(data_dir, e) != 0 ||
+        (is_waiting(data_dir, true) && ei_local_runs(data_dir) && ei_local_stop(data_dir, e) != 0))
         return -1;
-    char *log_dir = ei_path_join(o->data_dir, "log");
+    char *log_dir = ei_path_join(data_dir, "log");
     int rc = ei_mkdirs(log_dir, 0700, e);
     free(log_dir);
-    if (rc != 0)
-        return ei_wrap(e, "cannot use the data directory %s", o->data_dir);
+    return rc == 0 ? 0 : ei_wrap(e, "cannot use the data directory %s", data_dir);
+}
+
+int ei_local_start(const struct ei_local_options *o, struct ei_error *e) {
+    if (prepare(o->data_dir, e) != 0)
+        return -1;
     char numbers[6][24];
     (void)snprintf(numbers[0], sizeof numbers[0], "%ld", o->workers);
     (void)snprintf(numbers[1], sizeof numbers[1], "%ld", o->cores_per_worker);
@@ -109,11 +122,12 @@ int ei_local_start(const struct ei_local_options *o, struct ei_error *e) {
         close(fds[0]);
         return ei_wrap(e, "cannot start the supervisor");
     }
-    rc = await_supervisor(fds[0], e);
+    int rc = await_supervisor(fds[0], e);
     close(fds[0]);
     if (rc == 0 && !o->die_with_parent && is_service())
         hand_over(pid);
-    if (rc != 0) { /* it ends by itself, or says nothing: what failed leaves nothing running */
+    /* What failed leaves nothing running. A service that would wait is started again instead. */
+    if (rc != 0 && (is_service() || !is_waiting(o->data_dir, false))) {
         (void)kill(pid, SIGTERM);
         while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
             ;

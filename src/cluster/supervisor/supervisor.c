@@ -342,7 +342,7 @@ static int too_late(const struct supervisor *s, const struct child *c, int64_t t
     return ei_fail(e, EI_TIMEOUT, "%s was not ready after %lld s%s", c->name,
                    (long long)(timeout_us / 1000000),
                    waits ? ": a majority of the cluster's masters must be up; start those of the "
-                           "other machines first, then this one again"
+                           "other machines"
                          : "");
 }
 
@@ -473,6 +473,22 @@ static int prepare(struct supervisor *s, struct ei_error *e) {
     return ei_supervisor_identity(s, e);
 }
 
+/* After a power failure the other machines may come at any time, and need this master. */
+static bool keep_waiting(struct supervisor *s, struct ei_error *e) {
+    struct ei_error other;
+    if (e->code != EI_TIMEOUT || !s->shared || !s->began || s->children[s->masters].started_us != 0)
+        return false;
+    char *path = ei_path_join(s->data_dir, EI_WAITING_FILE);
+    bool waits = make_exchanges(s, &other) == 0 && ei_supervisor_publish(s, &other) == 0 &&
+                 ei_write_file_atomic(path, 0600, "", 0, &other) == 0;
+    free(path);
+    if (waits)
+        (void)ei_fail(e, EI_TIMEOUT,
+                      "a majority of the cluster's masters must be up: start the other machines. "
+                      "The processes of this one keep running, and wait for them");
+    return waits;
+}
+
 static int run(struct supervisor *s) {
     struct ei_error e = {0};
     sigset_t mask;
@@ -489,13 +505,16 @@ static int run(struct supervisor *s) {
         tell_up(s, &e);
         return ei_code_exit(e.code);
     }
-    if (start_all(s, &e) != 0 || ei_supervisor_publish(s, &e) != 0) {
+    bool ready = start_all(s, &e) == 0 && ei_supervisor_publish(s, &e) == 0;
+    if (!ready && !keep_waiting(s, &e)) {
         stop_all(s);
         ei_supervisor_unpublish(s);
         tell_up(s, &e);
         return ei_code_exit(e.code);
     }
-    tell_up(s, NULL);
+    tell_up(s, ready ? NULL : &e);
+    if (!ready)
+        restart_due(s); /* the gateway and the workers */
     while (!s->stopping) {
         int64_t alive_us = (int64_t)ei_notify_watchdog_us();
         if (turn(s, alive_us > 0 ? ei_now_us() + alive_us : INT64_MAX, &e) != 0)
