@@ -12,7 +12,7 @@ foreach folder, names : {
   'tasks': ['barrier', 'channel', 'files', 'operators', 'ops', 'process', 'sequence_file', 'serial', 'task'],
   'scheduler': ['application', 'barrier', 'jobs', 'lineage', 'stages'],
   'rdd': ['context', 'filesystem', 'hadoop', 'java', 'jdbc', 'saving'],
-  'sql': ['bridge', 'delta_tables', 'eager', 'handles', 'public_classes', 'requests', 'rows', 'session', 'stream_sinks'],
+  'sql': ['bridge', 'delta_tables', 'eager', 'handles', 'local_inputs', 'public_classes', 'requests', 'rows', 'session', 'stream_sinks'],
   'ml': ['client', 'metrics'],
   'streaming': ['context', 'dstream_inputs', 'dstreams'],
 }

@@ -62,6 +62,10 @@ def driver_environment(conf: dict[str, str]) -> dict[str, str]:
             VARIABLE: json.dumps(conf)}
 
 
+def names_python(conf: dict[str, str]) -> bool:
+    return bool(conf.get("spark.pyspark.python") or os.environ.get("PYSPARK_PYTHON"))
+
+
 def task_python(conf: dict[str, str]) -> str:
     """By its whole path, since tasks have another PATH. The session passes it on as spark.pyspark.python."""
     named = conf.get("spark.pyspark.python") or os.environ.get("PYSPARK_PYTHON") or sys.executable

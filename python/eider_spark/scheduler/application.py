@@ -28,6 +28,9 @@ _NAME_BYTES_MAX = 200
 _LIBRARIES = os.path.dirname(pyspark.__file__) + os.sep, PACKAGE_DIRECTORY + os.sep
 _PASSED_ON = ("PATH", "LD_LIBRARY_PATH", "TZ", "VIRTUAL_ENV", "CONDA_PREFIX")
 _EARLY = re.compile(r"PYTHON|LD_|PATH$|TZ$|LANG$|LC_|.*_NUM_THREADS$")
+# The driver's Python with the driver's PATH, or else one of the worker.
+_ANY_PYTHON = """[ ! -x "$0" ] || PATH=$2 exec "$0" -c "$1"
+exec "${EIDER_WORKER_PYTHON:-$(command -v "$3" || echo python3)}" -c "$1" """
 
 
 def _shortened(name: str) -> str:
@@ -67,6 +70,11 @@ class Application:
             self.at_stop.pop()()
         shutil.rmtree(self.temporary, ignore_errors=True)
         engine.release(self.cluster, self.conf)
+
+    @property
+    def is_remote(self) -> bool:
+        """Whether the cluster may lack this machine's files."""
+        return bool(self.cluster.connection["remote"])
 
     def warn_once(self, message: str) -> None:
         if not self._warned:
@@ -157,10 +165,17 @@ class Application:
                 "PYTHONPATH": os.pathsep.join(entry for entry in path if not shipping.is_spark_home(entry)),
                 **{name: str(value) for name, value in self.environment.items() if _EARLY.match(name)}}
 
+    def _task_command(self) -> dict[str, Any]:
+        python, environment = settings.task_python(self.conf), dict(self._task_environment)
+        if settings.names_python(self.conf) or not self.is_remote:
+            return {"argv": [python, "-c", shipping.BOOTSTRAP], "env": environment}
+        return {"argv": ["/bin/sh", "-c", _ANY_PYTHON, python, shipping.BOOTSTRAP, environment.pop("PATH", os.defpath),
+                         "python%d.%d" % sys.version_info[:2]], "env": environment}
+
     def step(self, name: str, records: dict[str, Any], stage: Stage | None = None) -> dict[str, Any]:
         speculate = self.conf.get("spark.speculation", "").lower() == "true"
-        return {"name": _shortened(name), "argv": [settings.task_python(self.conf), "-c", shipping.BOOTSTRAP],
-                "env": self._task_environment, "retries": min(self._attempts() - 1, 200), "kill_after_ms": 500,
+        return {"name": _shortened(name), **self._task_command(),
+                "retries": min(self._attempts() - 1, 200), "kill_after_ms": 500,
                 "records": {**records, "resident": self._resident, "speculate": speculate},
                 **(self._claim(stage) if stage is not None else {})}
 

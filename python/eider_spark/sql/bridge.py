@@ -27,7 +27,7 @@ from pyspark.sql.connect.session import SparkSession
 from ..base import PACKAGE_DIRECTORY, engine, hadoop_settings, settings, shipping, task_output
 from ..base.errors import JobFailed
 from ..base.patching import pickling, replace
-from . import eager, handles, public_classes, requests, session, stream_sinks
+from . import eager, handles, local_inputs, public_classes, requests, session, stream_sinks
 
 _SURROUNDINGS = "eider-driver.json"
 _ITERATOR_TAG = "eider-local-iterator"
@@ -181,6 +181,14 @@ def _read(original: Callable[..., Any], self: Any, path: Any = None, *arguments:
     return original(self, _rows().staged_lines(path) if _is_rdd(path) else path, *arguments, **named)
 
 
+def _load(original: Callable[..., Any], self: Any, path: Any = None, *arguments: Any, **named: Any) -> Any:
+    context = _active_context()
+    if context is None or "_eider_answers" not in vars(self._client.client) or not context._jsc.app.is_remote:
+        return original(self, path, *arguments, **named)
+    return local_inputs.load(lambda given: original(self, given, *arguments, **named), path, context._jsc.app.directory,
+                             lambda: str(_rows().staging_path(context)))
+
+
 def _read_xml(original: Callable[..., Any], self: Any, path: Any, *arguments: Any, **named: Any) -> Any:
     """Each string of an RDD is one record, whatever its tag. XML cannot contain the separator."""
     if not _is_rdd(path):
@@ -294,7 +302,7 @@ def patch() -> None:
     replace(expressions.LiteralExpression, to_plan=_literal_plan)
     replace(getattr(plan, "PythonUDTF", None), to_plan=_to_plan)
     replace(SparkConnectClient, _build_metrics=task_output.build_metrics, _retrieve_stack_frames=_retrieve_stack_frames)
-    replace(DataFrameReader, json=_read, csv=_read, xml=_read_xml)
+    replace(DataFrameReader, load=_load, json=_read, csv=_read, xml=_read_xml)
     DataFrame.rdd = property(_rdd)
     DataFrame._jdf, Column._jc = property(handles.Dataset), property(handles.Column)
     SparkSession._jsparkSession = property(handles.SparkSession)

@@ -7,6 +7,7 @@ from typing import Any, Callable, Iterator
 import pyspark
 from pyspark.errors import AnalysisException
 from pyspark.sql.connect.client import SparkConnectClient
+from pyspark.sql.connect.conf import RuntimeConf
 
 from ..base import engine, job_groups, progress, settings
 from ..base.patching import replace
@@ -21,10 +22,6 @@ def _config(original: Callable[..., Any], self: Any, operation: Any) -> Any:
     if "_eider_answers" not in vars(self) or self.is_closed or _CHANGING in key:
         return original(self, operation)
     if operation.WhichOneof("op_type") not in _READS:
-        if self._eider_is_local and not getattr(operation.set, "silent", True) and any(
-                pair.key == engine.WAREHOUSE for pair in operation.set.pairs):
-            raise AnalysisException(f"[CANNOT_MODIFY_STATIC_CONFIG] Cannot modify the value of {engine.WAREHOUSE}: "
-                                    "give it to the builder of the session")
         try:
             return original(self, operation)
         finally:
@@ -33,6 +30,14 @@ def _config(original: Callable[..., Any], self: Any, operation: Any) -> Any:
     if key not in answers and len(answers) < _ANSWERS_MAX:
         answers[key] = original(self, operation)
     return answers.get(key) or original(self, operation)
+
+
+def _set(original: Callable[..., None], self: Any, key: str, value: Any) -> None:
+    """Ignoring it would leave the program with the tables that it wanted to avoid."""
+    if key == engine.WAREHOUSE and vars(self._client).get("_eider_is_local"):
+        raise AnalysisException(f"[CANNOT_MODIFY_STATIC_CONFIG] Cannot modify the value of {key}: give it to the "
+                                "builder of the session")
+    original(self, key, value)
 
 
 def _active_application() -> Any:
@@ -78,3 +83,4 @@ def prepare(session: Any, options: dict[str, str], is_private: bool) -> None:
 
 def patch() -> None:
     replace(SparkConnectClient, config=_config, _execute_and_fetch_as_iterator=_responses)
+    replace(RuntimeConf, set=_set)

@@ -79,7 +79,7 @@ def _staging_root(app: Application) -> str:
     return inner
 
 
-def _staged(context: Any) -> str:
+def staging_path(context: Any) -> str:
     """A URI, so that fs.defaultFS does not concern it."""
     return files.uri(f"{_staging_root(context._jsc.app)}/{uuid.uuid4().hex}")
 
@@ -151,7 +151,7 @@ def _partitions_of(frame: Any, context: Any) -> int | None:
 
 def _stage_frame(frame: Any, context: Any) -> list[list[dict[str, Any]]]:
     functions = importlib.import_module("pyspark.sql.connect.functions")
-    directory, schema = _staged(context), _numbered(frame.schema)
+    directory, schema = staging_path(context), _numbered(frame.schema)
     named = frame.toDF(*schema.names) if frame.columns else frame.select(functions.lit("").alias("c0"))
     named.select([functions.col(new.name).cast(new.dataType).alias(new.name) if old.dataType != new.dataType
                   else functions.col(new.name) for old, new in zip(named.schema, schema)]).write.parquet(directory)
@@ -211,7 +211,7 @@ def _write_tables(schema: Any, tables: Iterable[Any], file: BinaryIO) -> None:
 
 
 def _read_tables(session: Any, tables: Any, schema: Any) -> Any:
-    directory = _staged(tables.ctx)
+    directory = staging_path(tables.ctx)
     saving.save(tables, directory, functools.partial(_write_tables, schema), ".parquet", "path")
     functions = importlib.import_module("pyspark.sql.connect.functions")
     staged = session.read.schema(_numbered(schema)).parquet(directory)
@@ -275,7 +275,7 @@ def to_data_frame(session: Any, rdd: Any, schema: Any, ratio: float | None, veri
 
 def staged_lines(rdd: Any) -> str:
     """For spark.read.json(rdd) and csv(rdd)."""
-    directory = _staged(rdd.ctx)
+    directory = staging_path(rdd.ctx)
     rdd.saveAsTextFile(directory)
     return directory
 

@@ -134,7 +134,9 @@ def _connect(options: dict[str, Any], anew: bool = False) -> Any:
     context = _begin(options) if not named else None
     remote = importlib.import_module(_CLIENT).SparkSession
     options = {**_defaults(context), **options}
-    options.setdefault("spark.pyspark.python", settings.task_python(options))
+    may_lack = not named and not settings.names_python(options) and cluster.current().connection["remote"]
+    options.setdefault("spark.eider.driverPython" if may_lack else "spark.pyspark.python",
+                       settings.task_python(options))
     options.pop("spark.remote", None)
     if not named and is_private():
         options.pop("spark.yarn.queue", None)

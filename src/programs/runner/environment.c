@@ -113,6 +113,7 @@ char **ei_program_environment(const struct program *p) {
     if (p->m->memory_bytes > 0)
         set_number(&env, "EIDER_MEMORY_BYTES", p->m->memory_bytes);
     set_text(&env, "EIDER_WORKER", p->runner->name);
+    set_text(&env, "EIDER_WORKER_PYTHON", getenv("PYSPARK_PYTHON"));
     set_text(&env, "EIDER_USER", c->user);
     set_text(&env, "EIDER_TASK_DIR", p->scratch);
     set_text(&env, "EIDER_SUBMIT_DIR", c->submit_directory);

@@ -31,9 +31,13 @@ int ei_spark_session_check_path(const struct ei_spark_session *s, const char *pa
 struct ei_strings ei_spark_pythons(struct ei_spark_session *s, const char *version,
                                    struct ei_arena *a) {
     const char *named = ei_spark_setting(s, "spark.pyspark.python");
+    const char *preferred = ei_spark_setting(s, "spark.eider.driverPython");
+    bool is_named = named != NULL && named[0] != '\0';
     struct ei_strings all = {0};
-    EI_LIST_ADD(a, &all, named != NULL ? named : "");
-    if (all.items[0][0] != '\0')
+    if (!is_named && preferred != NULL) /* a driver on another machine: workers may lack it */
+        EI_LIST_ADD(a, &all, preferred);
+    EI_LIST_ADD(a, &all, is_named ? named : "");
+    if (is_named)
         return all;
     if (s->python == NULL)
         s->python = ei_client_python(ei_caller_process(s->from, s->port, s->service->o.port));
