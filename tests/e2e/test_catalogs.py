@@ -5,6 +5,7 @@ import os
 import pathlib
 
 import catalog_checks as checks
+import harness
 import other_stores
 import spark_session
 from catalog_checks import ICEBERG, Session, catalog
@@ -196,6 +197,36 @@ def test_plain_tables_in_a_metastore():
     s.refuses("INSERT INTO t VALUES (3, NULL)", "buckets")
     server.tables["one"]["t"]["Parameters"]["transactional"] = "true"
     s.refuses("SELECT * FROM t", "transactional")
+
+
+HIVE_SITE_PROGRAM = """
+import sys
+from pyspark.sql import SparkSession
+builder = SparkSession.builder.enableHiveSupport() if sys.argv[1] == "hive" else SparkSession.builder
+print(builder.getOrCreate().catalog.databaseExists("of_glue"))
+"""
+
+
+@full_only
+def test_hive_site():
+    server, home = Glue(), pathlib.Path(temporary())
+    glue_session(server.server_port).run("CREATE DATABASE spark_catalog.of_glue")
+    site = {"hive.metastore.client.factory.class": GLUE_CLIENT,
+            "aws.glue.endpoint": f"http://127.0.0.1:{server.server_port}"}
+    (home / "job.py").write_text(HIVE_SITE_PROGRAM)
+    assert CLUSTER.cli("spark", "home", f"{home}/spark").returncode == 0
+
+    def submit(text, argument):
+        (home / "hive-site.xml").write_text(text)
+        return harness.run([f"{home}/spark/bin/spark-submit", "job.py", argument], timeout=300, cwd=home, env={
+            "EIDER_DATA_DIR": CLUSTER.directory, "PYSPARK_PYTHON": harness.client_python("spark"),
+            "HADOOP_CONF_DIR": str(home)})
+
+    text = "".join(f"<property><name>{name}</name><value>{value}</value></property>" for name, value in site.items())
+    for argument, wanted in (("hive", "True\n"), ("plain", "False\n")):
+        done = submit(f"<configuration>{text}</configuration>", argument)
+        assert done.stdout == wanted, (argument, done.stdout, done.stderr[-2000:])
+    assert f"{home}/hive-site.xml is not valid XML" in submit("<configuration>", "hive").stderr
 
 
 def test_metastore_on_s3():

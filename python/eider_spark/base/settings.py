@@ -9,7 +9,7 @@ import shlex
 import shutil
 import sys
 
-from . import PACKAGE_DIRECTORY
+from . import PACKAGE_DIRECTORY, hive_site
 
 VARIABLE = "EIDER_SPARK_CONF"
 RESULT_SIZE = "spark.driver.maxResultSize"
@@ -30,9 +30,13 @@ def read_properties(path: str) -> dict[str, str]:
     return {match[1]: match[2] for match in matches if match}
 
 
-def defaults() -> dict[str, str]:
+def _conf_directory() -> str:
     home = os.path.dirname(os.path.dirname(PACKAGE_DIRECTORY))
-    path = os.path.join(os.environ.get("SPARK_CONF_DIR") or os.path.join(home, "conf"), "spark-defaults.conf")
+    return os.environ.get("SPARK_CONF_DIR") or os.path.join(home, "conf")
+
+
+def defaults() -> dict[str, str]:
+    path = os.path.join(_conf_directory(), "spark-defaults.conf")
     return read_properties(path) if os.path.isfile(path) else {}
 
 
@@ -42,7 +46,7 @@ def properties() -> dict[str, str]:
     given = json.loads(os.environ[VARIABLE]) if VARIABLE in os.environ else defaults()
     script = os.path.basename(sys.argv[0]) if sys.argv and sys.argv[0].endswith(".py") else "pyspark-shell"
     return {"spark.master": os.environ.get("MASTER", DEFAULT_MASTER), "spark.app.name": script,
-            "spark.submit.deployMode": "client", "SPARK_SUBMIT": "true", **given}
+            "spark.submit.deployMode": "client", "SPARK_SUBMIT": "true", **hive_site.add_to(given, _conf_directory())}
 
 
 def is_default() -> bool:
