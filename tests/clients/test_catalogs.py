@@ -123,6 +123,8 @@ def check_hive(version, options):
         if version == 2:
             s.refuses("COMMENT ON DATABASE one IS 'second'", "old comment")
             share_with_pyiceberg(s, {"uri": uri, "hive.hive2-compatible": "true"})
+        error = s.refuses("CREATE TABLE spark_catalog.one.far (id INT) USING orc LOCATION 's3://b/t'", "create_table")
+        assert "unknown" not in error, error  # the metastore has no file system for S3, and says so
         s.run("DROP DATABASE ice.one CASCADE")
 
 

@@ -267,7 +267,7 @@ int ei_change_commit(const struct ei_prepare_input *in, struct ei_prepared *p,
         return rc;
     for (int i = 0; rc != 0 && at.unanswered != EI_OK && i < LOOKUPS_MAX; i++)
         rc = commit_once(in, &at, e);
-    if (rc == 0 || at.unanswered == EI_OK)
+    if (rc == 0 || at.unanswered == EI_OK || e->condition == EI_CONDITION_IN_DOUBT)
         return rc;
     e->code = EI_OUTCOME_UNKNOWN;
     (void)ei_wrap(e,

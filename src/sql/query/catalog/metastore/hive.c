@@ -15,7 +15,8 @@
 #define SILENT_MS 120000
 #define READ_BYTES 65536
 #define BATCH_NAMES 300
-#define LOCK_PAUSE_US 50000
+#define FIRST_LOCK_PAUSE_US 20000
+#define LOCK_PAUSE_US_MAX 900000 /* each look costs the metastore a transaction */
 
 enum { LOCK_EXCLUSIVE = 3, LOCK_ON_TABLE = 2, LOCK_ACQUIRED = 1, LOCK_WAITING = 2 };
 
@@ -221,9 +222,11 @@ int ei_hive_lock(struct ei_external *x, struct ei_table_name name, int64_t *lock
     ei_doc_set_text(request, "Host", "eider");
     int rc = ei_hive_call(x, "Lock", request, &reply, e);
     ei_doc_set_int(request, "Lock", *lock = ei_doc_int(reply, "Lock", -1));
+    unsigned pause_us = FIRST_LOCK_PAUSE_US;
     while (rc == 0 && ei_doc_int(reply, "State", 0) == LOCK_WAITING &&
            (ei_now_us() - begin_us) / 1000 < patience_ms) {
-        (void)usleep(LOCK_PAUSE_US);
+        (void)usleep(pause_us);
+        pause_us = EI_MIN(pause_us + pause_us / 2, (unsigned)LOCK_PAUSE_US_MAX);
         rc = ei_hive_call(x, "GetLock", request, &reply, e);
     }
     if (rc == 0 && ei_doc_int(reply, "State", 0) != LOCK_ACQUIRED)

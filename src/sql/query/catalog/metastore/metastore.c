@@ -209,7 +209,14 @@ static int create_record(struct ei_external *x, const char *database, json_objec
     ei_doc_carry(record, request, "DatabaseName");
     ei_doc_default(record, "Owner", json_object_new_string(ei_metastore_user(x)));
     ei_doc_set(request, "TableInput", json_object_get(record));
-    return call(x, "CreateTable", request, NULL, e);
+    int rc = call(x, "CreateTable", request, NULL, e);
+    struct ei_error why = {0};
+    json_object *there;
+    /* Hive has answered, so the request cannot take effect later. */
+    bool refused = rc > 0 && is_hive(x) && x->socket >= 0 &&
+                   fetch(x, database, ei_doc_text(record, "Name"), &there, &why) != 0 &&
+                   why.code == EI_NOT_FOUND;
+    return refused ? -1 : rc;
 }
 
 /* Hive 4 and 2.3.10 compare the metadata file themselves, which also covers a lock that has timed
