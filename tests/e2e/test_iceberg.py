@@ -233,7 +233,9 @@ def test_maintenance():
         os.utime(file, None if "new.p" in file else (0, time.time() - 4 * 86400))
     refused("CALL system.remove_orphan_files('kept', current_timestamp())", "24 hours")
     orphans = [(f"{path}/data/p=1/old.parquet",)]
-    assert sql("CALL system.remove_orphan_files('kept', dry_run => true)") == orphans
+    refused("CALL system.remove_orphan_files('kept', prefix_mismatch_mode => 'DELETE')", "prefix_mismatch_mode")
+    assert sql("CALL system.remove_orphan_files('kept', dry_run => true, equal_schemes => map('s3a', 's3'), "
+               "prefix_mismatch_mode => 'IGNORE')") == orphans
     assert sql("CALL system.remove_orphan_files('kept')") == orphans and not os.path.exists(orphans[0][0])
     assert ids(f"iceberg.`{path}`") == sorted(load("kept").scan().to_arrow()["id"].to_pylist()) == [1, *range(4, 20)]
 

@@ -3,6 +3,7 @@
 #include "storage/table/iceberg/procedures.h"
 
 #include "foundation/base/mem.h"
+#include "storage/connector/pairs.h"
 
 #include <inttypes.h>
 #include <sys/stat.h>
@@ -240,6 +241,12 @@ int ei_iceberg_remove_orphans(struct ei_iceberg_call *call, struct ei_iceberg_co
     if (o.cutoff_ms > now_ms - DAY_MS)
         return EI_ICEBERG_ILLEGAL(e, "Cannot remove orphan files with an interval less than 24 "
                                      "hours: writes that are running would lose their files");
+    const char *mismatch = ei_iceberg_text_argument(call, "prefix_mismatch_mode");
+    if (ei_iceberg_text_argument(call, "file_list_view") != NULL ||
+        (mismatch != NULL && !ei_word_in(mismatch, "error ignore")))
+        return ei_fail_as(e, EI_UNSUPPORTED, EI_CONDITION_UNSUPPORTED,
+                          "remove_orphan_files does not support file_list_view, nor another "
+                          "prefix_mismatch_mode than ERROR and IGNORE");
     if (location == NULL) /* the copy of a directory still has the original's location */
         location = call->t->pointer.load != NULL ? t->metadata.location : t->root;
     if ((location = ei_iceberg_resolve_target(&c->memory, t, location, e)) == NULL ||

@@ -31,7 +31,9 @@ static const struct ei_iceberg_procedure PROCEDURES[] = {
      ei_iceberg_expire},
     {"remove_orphan_files",
      "older_than TIMESTAMP, location STRING, dry_run BOOLEAN, max_concurrent_deletes INT, "
-     "prefix_listing BOOLEAN, stream_results BOOLEAN",
+     "file_list_view STRING, equal_schemes MAP<STRING,STRING>, equal_authorities "
+     "MAP<STRING,STRING>, "
+     "prefix_mismatch_mode STRING, prefix_listing BOOLEAN, stream_results BOOLEAN",
      "orphan_file_location STRING NOT NULL", ei_iceberg_remove_orphans},
     {"rollback_to_snapshot", "snapshot_id BIGINT NOT NULL", MOVED, ei_iceberg_rollback},
     {"rollback_to_timestamp", "`timestamp` TIMESTAMP NOT NULL", MOVED, ei_iceberg_rollback},
