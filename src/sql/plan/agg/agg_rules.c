@@ -2,7 +2,8 @@
  *
  * x and y are the arguments, p0.. the columns that the partials gave. Each partial aggregate gets
  * the user's FILTER. A rule must give the same type as the aggregate it replaces, and the same
- * value (floating-point sums up to the order of addition). */
+ * value (floating-point sums up to the order of addition). Fields of a lambda's parameter are
+ * written with brackets, because in HAVING DuckDB takes v.n for a column. */
 #include "sql/plan/internal.h"
 
 #include <string.h>
@@ -17,7 +18,7 @@
  * al.): stable where sums of squares are not. */
 #define ALL_SQUARES                                                                                \
     "(sum(p2) + coalesce(list_sum(list_transform(list({'n': p0, 'm': p1}) FILTER (p0 > 0), "       \
-    "lambda v: v.n * (v.m - sum(p0 * p1) / sum(p0)) ** 2)), 0))"
+    "lambda v: v['n'] * (v['m'] - sum(p0 * p1) / sum(p0)) ** 2)), 0))"
 #define SPREAD_PARTIALS                                                                            \
     { "count(x)", "avg(x)", "var_pop(x) * count(x)" }
 
@@ -30,21 +31,21 @@
 #define PAIRS_C ", 'c': regr_sxy(x, y)"
 #define PAIRS_U ", 'u': regr_syy(x, y)"
 #define PAIRS_V ", 'v': regr_sxx(x, y)"
-#define MEAN(f) ", '" f "': s." f " + (t." f " - s." f ") * t.n / (s.n + t.n)"
+#define MEAN(f) ", '" f "': s['" f "'] + (t['" f "'] - s['" f "']) * t['n'] / (s['n'] + t['n'])"
 #define PRODUCT(f, of, with)                                                                       \
-    ", '" f "': s." f " + t." f " + (t." of " - s." of ") * (t." with " - s." with                 \
-    ") * s.n * t.n / (s.n + t.n)"
+    ", '" f "': s['" f "'] + t['" f "'] + (t['" of "'] - s['" of "']) * (t['" with "'] - s['" with \
+    "']) * s['n'] * t['n'] / (s['n'] + t['n'])"
 #define MERGED(fields, result)                                                                     \
     "list_transform([list_reduce(list(p0) FILTER (struct_extract(p0, 'n') > 0), "                  \
-    "lambda s, t: {'n': s.n + t.n" fields "})], lambda m: " result ")[1]"
+    "lambda s, t: {'n': s['n'] + t['n']" fields "})], lambda m: " result ")[1]"
 #define MERGED_A MEAN("a")
 #define MERGED_B MEAN("b")
 #define MERGED_C PRODUCT("c", "a", "b")
 #define MERGED_U PRODUCT("u", "a", "a")
 #define MERGED_V PRODUCT("v", "b", "b")
 #define NOT_A_NUMBER "CAST('nan' AS DOUBLE)" /* 0 / 0 is another one */
-#define CORRELATION "(m.c / m.n) / (sqrt(m.u / m.n) * sqrt(m.v / m.n))"
-#define INTERCEPT "m.a - (m.c / m.n) / (m.v / m.n) * m.b"
+#define CORRELATION "(m['c'] / m['n']) / (sqrt(m['u'] / m['n']) * sqrt(m['v'] / m['n']))"
+#define INTERCEPT "m['a'] - (m['c'] / m['n']) / (m['v'] / m['n']) * m['b']"
 #define COVARIANCE(result)                                                                         \
     {"{" PAIRS_N PAIRS_A PAIRS_B PAIRS_C "}"}, MERGED(MERGED_A MERGED_B MERGED_C, result)
 #define REGRESSION(result)                                                                         \
@@ -100,19 +101,20 @@ static const struct ei_plan_agg_rule RULES[] = {
     {"regr_count", 2, NULL, {"regr_count(x, y)"}, "CAST(coalesce(sum(p0), 0) AS UINTEGER)"},
     {"regr_avgx", 2, NULL, {"regr_avgx(x, y)", "regr_count(x, y)"}, "sum(p0 * p1) / sum(p1)"},
     {"regr_avgy", 2, NULL, {"regr_avgy(x, y)", "regr_count(x, y)"}, "sum(p0 * p1) / sum(p1)"},
-    {"covar_pop", 2, NULL, COVARIANCE("m.c / m.n")},
-    {"covar_samp", 2, NULL, COVARIANCE("CASE WHEN m.n > 1 THEN m.c / (m.n - 1) END")},
-    {"regr_sxy", 2, NULL, COVARIANCE("m.c")},
-    {"regr_sxx", 2, NULL, {"{" PAIRS_N PAIRS_B PAIRS_V "}"}, MERGED(MERGED_B MERGED_V, "m.v")},
-    {"regr_syy", 2, NULL, {"{" PAIRS_N PAIRS_A PAIRS_U "}"}, MERGED(MERGED_A MERGED_U, "m.u")},
+    {"covar_pop", 2, NULL, COVARIANCE("m['c'] / m['n']")},
+    {"covar_samp", 2, NULL, COVARIANCE("CASE WHEN m['n'] > 1 THEN m['c'] / (m['n'] - 1) END")},
+    {"regr_sxy", 2, NULL, COVARIANCE("m['c']")},
+    {"regr_sxx", 2, NULL, {"{" PAIRS_N PAIRS_B PAIRS_V "}"}, MERGED(MERGED_B MERGED_V, "m['v']")},
+    {"regr_syy", 2, NULL, {"{" PAIRS_N PAIRS_A PAIRS_U "}"}, MERGED(MERGED_A MERGED_U, "m['u']")},
     {"corr", 2, NULL,
-     BOTH("CASE WHEN m.u = 0 OR m.v = 0 THEN " NOT_A_NUMBER " ELSE " CORRELATION " END")},
+     BOTH("CASE WHEN m['u'] = 0 OR m['v'] = 0 THEN " NOT_A_NUMBER " ELSE " CORRELATION " END")},
     {"regr_r2", 2, NULL,
-     BOTH("CASE WHEN m.v = 0 THEN NULL WHEN m.u = 0 THEN 1 ELSE (" CORRELATION ") ** 2 END")},
+     BOTH("CASE WHEN m['v'] = 0 THEN NULL WHEN m['u'] = 0 THEN 1 ELSE (" CORRELATION ") ** 2 END")},
     {"regr_slope", 2, NULL,
-     REGRESSION("CASE WHEN m.v = 0 THEN " NOT_A_NUMBER " ELSE (m.c / m.n) / (m.v / m.n) END")},
+     REGRESSION("CASE WHEN m['v'] = 0 THEN " NOT_A_NUMBER
+                " ELSE (m['c'] / m['n']) / (m['v'] / m['n']) END")},
     {"regr_intercept", 2, NULL,
-     REGRESSION("CASE WHEN m.v <> 0 AND isfinite(" INTERCEPT ") THEN " INTERCEPT " END")},
+     REGRESSION("CASE WHEN m['v'] <> 0 AND isfinite(" INTERCEPT ") THEN " INTERCEPT " END")},
 };
 
 /* Results that depend on the order of the rows, unless the call orders them itself. */
