@@ -674,3 +674,70 @@ SELECT (SELECT max(s.k) FROM s JOIN m ON s.k = m.k - min(f.k)) AS m FROM f
 SELECT replace((SELECT max(name) FROM s), 'n', 'N') AS c, count(*) FROM f GROUP BY GROUPING SETS ((replace((SELECT max(name) FROM s), 'n', 'N')), ())
 =SELECT id, k, g FROM f ORDER BY COLUMNS('^[kg]$') DESC, id
 =SELECT id, k, x FROM f ORDER BY COLUMNS('^[kx]$') + 1, id LIMIT 30
+-- Star joins: a filtered small table is a stage, whose keys filter the scan.
+!SELECT s.name, count(*), sum(d) FROM f JOIN s ON f.k = s.k WHERE s.name = 'n1' GROUP BY 1
+!SELECT f.id, m.name, s.name FROM f, m, s WHERE f.k = m.k AND f.big = s.k AND m.even AND s.name = 'n2'
+!SELECT f.id, m.name FROM f JOIN m ON f.k = m.k JOIN s ON s.name = 'n' || m.k AND s.k = 1
+!SELECT f.id, h.v FROM f JOIN h ON f.id = h.id JOIN s ON s.k = f.k AND s.k = h.k WHERE s.name = 'n1'
+!SELECT f.id, s.name FROM f LEFT JOIN s ON f.k = s.k AND s.name = 'n1'
+!SELECT f.id, s.name FROM s LEFT JOIN f ON f.k = s.k WHERE s.name = 'n3'
+!SELECT f.id, x.n FROM f JOIN (SELECT k + 1 AS n FROM s WHERE name = 'n0') x ON f.k = x.n
+!SELECT count(*) FROM f JOIN s USING (k) WHERE s.name IN (SELECT 'n' || k FROM m WHERE even)
+!SELECT count(*), min(f.id) FROM f JOIN s ON f.k = s.k WHERE s.name = 'none'
+!SELECT y, s.name FROM (SELECT k, id * 2 AS y FROM f WHERE b) t JOIN s ON t.k = s.k WHERE s.name = 'n1'
+!SELECT f.id FROM f JOIN s ON f.k = s.k WHERE s.name = 'n1' AND EXISTS (FROM h WHERE h.id = f.id AND h.k <> f.k) AND NOT EXISTS (FROM h2 WHERE h2.id = f.big)
+-- Joins, filters and partial aggregates run in each branch of a UNION ALL.
+!SELECT k, count(*), sum(id), avg(id) FROM (SELECT k, id FROM f UNION ALL SELECT k, w FROM h) GROUP BY k
+!SELECT count(*), max(a), stddev(a) FROM (SELECT id AS a FROM f UNION ALL SELECT id FROM h UNION ALL SELECT k2 FROM h2)
+!SELECT s.name, sum(u.n) FROM (SELECT k, d AS n FROM f UNION ALL SELECT k, w FROM h) u JOIN s ON u.k = s.k WHERE s.name = 'n1' GROUP BY ALL
+!SELECT name, count(*) FROM (SELECT k FROM f UNION ALL SELECT k FROM h) u LEFT JOIN s USING (k) GROUP BY name
+!SELECT s.name, count(u.k) FROM s LEFT JOIN (SELECT k FROM f UNION ALL SELECT k FROM h) u ON u.k = s.k GROUP BY 1
+!SELECT s.name, count(u.k) FROM s RIGHT JOIN (SELECT k FROM f UNION ALL SELECT k FROM h) u ON u.k = s.k GROUP BY 1
+!SELECT k, count(*) FROM (SELECT k FROM f UNION ALL SELECT k FROM h) u ANTI JOIN s USING (k) GROUP BY 1
+!SELECT s.k FROM s SEMI JOIN (SELECT k FROM f UNION ALL SELECT k FROM h) u ON u.k = s.k
+!SELECT * FROM (SELECT id, g FROM f UNION ALL SELECT id, v FROM h UNION ALL SELECT k, name FROM s UNION ALL SELECT 7, 'x') WHERE id % 5 = 2
+!SELECT g, count(DISTINCT id), sum(id) FROM (SELECT id, g FROM f UNION ALL SELECT id, v FROM h) GROUP BY g
+!SELECT count(DISTINCT id) FROM (SELECT id FROM f UNION ALL SELECT id FROM h)
+!SELECT g, median(id) FROM (SELECT id, g FROM f UNION ALL SELECT id, v FROM h) GROUP BY g
+!SELECT src, g, sum(n), grouping(g) FROM (SELECT 'f' AS src, g, sum(id) AS n FROM f GROUP BY g UNION ALL SELECT 'h', v, sum(w) FROM h GROUP BY v) GROUP BY ROLLUP (src, g)
+!SELECT y % 3 AS r, count(*) FROM (SELECT id + 1 AS y FROM (SELECT id FROM f UNION ALL SELECT id FROM h2) WHERE id > 4) GROUP BY r HAVING count(*) > 1
+=!SELECT k AS id, sum(id) AS k FROM (SELECT k, id FROM f UNION ALL SELECT k, id FROM h) u GROUP BY u.k ORDER BY max(u.id), id
+=!SELECT a FROM (SELECT id, k FROM f UNION ALL SELECT id, w FROM h) u(a, b) WHERE b > 3 ORDER BY b DESC, a LIMIT 9
+!SELECT DISTINCT k, count(*) OVER (PARTITION BY k) FROM (SELECT k FROM f UNION ALL SELECT k FROM h) WHERE k > 2
+!SELECT a, count(*) FROM (SELECT NULL AS a FROM f UNION ALL SELECT v FROM h UNION ALL SELECT NULL FROM h2) GROUP BY a
+!SELECT a, count(*) FROM ((SELECT k AS a FROM f UNION ALL SELECT d FROM f) UNION ALL SELECT v FROM h) GROUP BY a
+!SELECT u.st.p, sum(list_sum(list_transform(l, lambda e: e + k))) FROM (SELECT st, l, k FROM f UNION ALL SELECT st, l, id FROM f) u GROUP BY 1
+!SELECT u.k, s.k, count(*) FROM (SELECT k FROM f UNION ALL SELECT k FROM h) u JOIN s ON u.k < s.k WHERE u.k IN (SELECT k FROM m WHERE even) GROUP BY 1, 2
+!SELECT count(*) FROM (SELECT max(id) AS a FROM f UNION ALL SELECT min(id) FROM h UNION ALL SELECT id FROM h2) WHERE a > 0
+!SELECT sum(a) FROM (SELECT max(id) AS a FROM f UNION ALL SELECT min(id) FROM h)
+!SELECT count(*) FROM (SELECT k FROM f UNION ALL SELECT k FROM h) a JOIN (SELECT k FROM s UNION ALL SELECT k FROM m) b ON a.k = b.k
+!SELECT count(*) FROM ((SELECT id FROM f ORDER BY id LIMIT 5) UNION ALL SELECT id FROM h) WHERE id > 2
+-- Each task sends a row of a set operation without ALL only once.
+!SELECT k FROM f INTERSECT SELECT k2 FROM h2
+!SELECT k, g FROM f EXCEPT SELECT k, v FROM h
+!SELECT k FROM f EXCEPT ALL SELECT k FROM h
+-- Filters move through aggregates, windows, set operations and CTEs, where that keeps the result.
+!SELECT * FROM (SELECT k, g, sum(d) AS t FROM f GROUP BY k, g) WHERE k = 1 AND g IS NULL AND t > 0
+!SELECT * FROM (SELECT k, g, count(*) AS n FROM f GROUP BY ROLLUP (k, g)) WHERE g IS NULL
+!SELECT * FROM (SELECT 'all' AS what, count(*) AS n FROM f) WHERE what = 'some'
+!SELECT * FROM (SELECT 'all' AS what, count(*) AS n FROM f GROUP BY ALL) WHERE what = 'some'
+!SELECT * FROM (SELECT id, k, count(*) OVER (PARTITION BY k) AS n FROM f) WHERE k BETWEEN 2 AND 5 AND id < 100
+!SELECT * FROM (SELECT id, k, rank() OVER (PARTITION BY k ORDER BY id) AS r, count(*) OVER (PARTITION BY g) AS n FROM f) WHERE k = 2
+!SELECT * FROM (SELECT id, k FROM f ORDER BY id LIMIT 20) WHERE k = 1
+!SELECT * FROM (SELECT DISTINCT k, g FROM f) WHERE k IN (1, 2) OR g = ''
+!SELECT * FROM (SELECT k, g FROM f UNION SELECT w, v FROM h) WHERE k < 4
+!SELECT * FROM (SELECT d AS a FROM f UNION SELECT v FROM h) WHERE a > '1'
+!SELECT * FROM (SELECT k FROM f EXCEPT SELECT w FROM h) WHERE k IS NULL OR k > 3
+!SELECT s.k, t.n FROM s LEFT JOIN (SELECT k, count(*) AS n FROM f GROUP BY k) t ON s.k = t.k WHERE t.k IS NULL
+!SELECT s.k, t.n FROM s LEFT JOIN (SELECT k, count(*) AS n FROM f GROUP BY k) t ON s.k = t.k AND t.k > 4 WHERE s.k < 9
+!SELECT s.k, t.n FROM (SELECT k, count(*) AS n FROM f GROUP BY k) t LEFT JOIN s ON s.k = t.k AND t.k > 4
+!SELECT s.k, t.n FROM (SELECT k, count(*) AS n FROM f GROUP BY k) t FULL JOIN s ON s.k = t.k WHERE s.k IS NULL OR s.k = 2
+!SELECT a.k FROM (SELECT k FROM f GROUP BY k) a ANTI JOIN (SELECT k FROM h WHERE w < 9 GROUP BY k) b ON a.k = b.k WHERE a.k > 3
+!WITH t AS (SELECT k, g, sum(id) AS n FROM f GROUP BY k, g) SELECT a.g, a.n, b.n FROM t a JOIN t b ON a.g = b.g WHERE a.k = 1 AND b.k = 1 + 1 AND b.n > 0
+!WITH t AS (SELECT k, sum(id) AS n FROM f GROUP BY k) SELECT n, (SELECT max(n) FROM t) FROM t WHERE k = 2
+!WITH t AS (SELECT * FROM (SELECT 'f' AS src, k, count(*) AS n FROM f GROUP BY k UNION ALL SELECT 'h', k, count(*) FROM h GROUP BY k)), u AS (SELECT k, n FROM t WHERE src = 'h' AND n > 1) SELECT t.k, t.n, u.n FROM t, u WHERE t.k = u.k AND t.src = 'f' AND t.k < 7 AND t.n > 0
+!WITH t AS (SELECT k, count(*) AS n FROM f GROUP BY k), unused AS (FROM t WHERE k = 3) SELECT n FROM t WHERE k = 1
+!SELECT k FROM f GROUP BY k HAVING stddev(x) > 30 AND corr(x, id) < 1
+!SELECT v FROM h UNION ALL SELECT z FROM h2 UNION ALL SELECT k FROM f UNION ALL SELECT d FROM f
+!SELECT k FROM f UNION SELECT d FROM f UNION SELECT v FROM h
+!SELECT a, count(*) FROM (SELECT v AS a FROM h UNION ALL (SELECT k FROM f UNION ALL SELECT d FROM f)) GROUP BY a

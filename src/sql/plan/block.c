@@ -121,6 +121,17 @@ static struct json_object *orders_of(struct json_object *modifiers) {
     return NULL;
 }
 
+/* FROM and WHERE. The branches of a union stay apart only for an aggregate. */
+static int plan_source(struct ei_plan_ctx *ctx, struct ei_plan_block *b) {
+    int status = ei_plan_branches_open(ctx, b);
+    if (status != EI_PLAN_OK)
+        return status;
+    if (b->branch_count == 0)
+        return ei_plan_from(ctx, b);
+    set_flags(ctx, b);
+    return b->has_aggregate && b->branch_count > 1 ? EI_PLAN_OK : ei_plan_branches_meet(ctx, b);
+}
+
 static int plan_select(struct ei_plan_ctx *ctx, struct json_object *node,
                        struct ei_plan_frag *out) {
     struct ei_plan_block b = {.node = node};
@@ -141,7 +152,7 @@ static int plan_select(struct ei_plan_ctx *ctx, struct json_object *node,
     if (status == EI_PLAN_OK)
         status = ei_plan_scope_init(ctx, ei_tree_get(node, "from_table"), &b.scope);
     if (status == EI_PLAN_OK)
-        status = ei_plan_from(ctx, &b);
+        status = plan_source(ctx, &b);
     if (status == EI_PLAN_OK)
         b.least_partitions = ei_plan_spread_partitions(ctx, &b);
     bool single = b.base.spread == EI_PLAN_SINGLE && b.least_partitions == 0;
@@ -153,6 +164,7 @@ static int plan_select(struct ei_plan_ctx *ctx, struct json_object *node,
     ei_plan_schema_release(&b.out);
     ei_plan_scope_release(&b.scope);
     ei_plan_frag_release(&b.base);
+    ei_plan_branches_release(&b);
     return status;
 }
 

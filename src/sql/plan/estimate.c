@@ -8,6 +8,8 @@
 #include <string.h>
 #include <time.h>
 
+#define UNKNOWN_PART 0.3 /* of the rows, behind a filter that cannot be judged */
+
 uint64_t ei_plan_guess_bytes(uint64_t rows, size_t columns) {
     return rows * columns * 12;
 }
@@ -86,12 +88,54 @@ double ei_plan_values_of(const struct ei_plan_ctx *ctx, const struct ei_plan_sco
     return values <= (double)relation->rows ? values : 0;
 }
 
+/* 0: it is neither a table of files nor a stage. */
+static double input_rows(const struct ei_plan_ctx *ctx, const char *name) {
+    const struct ei_plan_input *in = name == NULL ? NULL : ei_plan_input_find(ctx, name);
+    if (in == NULL)
+        return 0;
+    return (double)(in->relation != NULL ? in->relation->rows : ctx->stages[in->stage]->frag.rows);
+}
+
+/* The keys that come from one table have no more combinations than it has rows. */
 double ei_plan_groups_of(const struct ei_plan_ctx *ctx, const struct ei_plan_scope *s,
                          struct json_object *list, size_t keys) {
     double possible = 1;
-    for (size_t i = 0; i < keys; i++)
-        possible *= ei_plan_values_of(ctx, s, ei_tree_at(list, i));
-    return possible;
+    size_t counted_keys = 0;
+    for (size_t l = 0; l < s->count; l++) {
+        double rows = s->count > 1 ? input_rows(ctx, s->leaves[l].input) : 0, own = 1;
+        for (size_t i = 0; i < keys; i++)
+            if (ei_plan_only_leaf(s, ei_tree_at(list, i), l)) {
+                own *= ei_plan_values_of(ctx, s, ei_tree_at(list, i));
+                counted_keys++;
+            }
+        possible *= own == 0 || (rows > 0 && rows < own) ? rows : own;
+    }
+    return counted_keys == keys ? possible : 0;
+}
+
+struct largest {
+    const struct ei_plan_ctx *ctx;
+    double rows;
+};
+
+static bool note_rows(void *arg, struct json_object *node) {
+    struct largest *l = arg;
+    if (ei_tree_is(node, "type", "BASE_TABLE"))
+        l->rows = EI_MAX(l->rows, input_rows(l->ctx, ei_tree_str(node, "table_name")));
+    return true;
+}
+
+void ei_plan_guess_leaf(struct ei_plan_ctx *ctx, const struct ei_plan_leaf *leaf, double *rows,
+                        double *table_rows) {
+    struct json_object *query = ei_plan_query_of(leaf->node);
+    struct largest l = {ctx, 1};
+    ei_tree_walk(leaf->node, note_rows, &l);
+    *rows = *table_rows = l.rows;
+    if (ei_tree_get(query, "where_clause") != NULL)
+        *rows *= UNKNOWN_PART;
+    if (query != NULL && !ei_plan_is_streaming(ctx, query))
+        *rows *= UNKNOWN_PART;
+    *rows = EI_MAX(*rows, 1.0);
 }
 
 static bool note_variable(void *arg, struct json_object *node) {
@@ -184,6 +228,10 @@ static double cut(const struct ei_plan_guess *q, struct ei_range *r, double leas
 static double of_equality(const struct ei_plan_guess *q, struct json_object *e) {
     struct json_object *sides[2] = {ei_tree_get(e, "left"), ei_tree_get(e, "right")};
     struct ei_plan_column_at at;
+    if (ei_plan_is_always(e))
+        return 1;
+    if (ei_tree_string(sides[0]) != NULL && ei_tree_string(sides[1]) != NULL)
+        return strcmp(ei_tree_string(sides[0]), ei_tree_string(sides[1])) == 0;
     for (size_t i = 0; i < 2; i++) {
         const struct ei_range *range = range_of(q, sides[i], &at);
         if (range == NULL)
@@ -352,19 +400,41 @@ double ei_plan_part_of_values(const struct ei_plan_graph *g, double rows, size_t
     return EI_MIN(rows / EI_MIN(values, ei_plan_values(g, class)), 1.0);
 }
 
+/* Has each row of the unit's largest table its own value in this column? Without statistics, a
+ * table's first column is taken for its key. */
+static bool is_unique(const struct ei_plan_graph *g, const struct ei_plan_unit *u,
+                      const struct ei_plan_column_at *at) {
+    double values = known_values(g, at->leaf, at->column);
+    if (g->leaf_rows[at->leaf] < u->table_rows)
+        return false;
+    return values > 0 ? values >= 0.9 * u->table_rows
+                      : at->column == 0 && g->b->scope.leaves[at->leaf].input != NULL;
+}
+
+/* A row finds one partner at most in a table whose key it has. That table may have far more keys
+ * than are used, as a calendar has, so its filter is not trusted to leave out more than most. */
+static double rows_by_key(const struct ei_plan_unit *keyed, const struct ei_plan_unit *other) {
+    return other->rows * EI_MIN(EI_MAX(keyed->rows / keyed->table_rows, UNKNOWN_PART), 1.0);
+}
+
 double ei_plan_join_rows(const struct ei_plan_graph *g, const struct ei_plan_unit *a,
                          const struct ei_plan_unit *b, bool *connected) {
     double divisor = 1, most = EI_MAX(EI_MIN(a->table_rows, b->table_rows), 1.0);
+    const struct ei_plan_unit *small = a->table_rows < b->table_rows ? a : b;
+    const struct ei_plan_unit *large = small == a ? b : a;
+    double limit = INFINITY;
     struct ei_plan_column_at at;
     *connected = false;
     for (size_t class = 0; class < g->columns; class ++) {
-        if (g->class_of[class] != class || !ei_plan_graph_column(g, a->mask, class, &at) ||
-            !ei_plan_graph_column(g, b->mask, class, &at))
+        if (g->class_of[class] != class || !ei_plan_graph_column(g, large->mask, class, &at) ||
+            !ei_plan_graph_column(g, small->mask, class, &at))
             continue;
         *connected = true;
+        if (is_unique(g, small, &at))
+            limit = rows_by_key(small, large);
         divisor = EI_MIN(divisor * ei_plan_values(g, class), EI_MAX(most, divisor));
     }
-    return EI_MAX(a->rows * b->rows / divisor, 1.0);
+    return EI_MAX(EI_MIN(a->rows * b->rows / divisor, limit), 1.0);
 }
 
 static double width_of(const char *type) {

@@ -385,7 +385,7 @@ int ei_plan_from(struct ei_plan_ctx *ctx, struct ei_plan_block *b) {
     int status = mark_required(ctx, s);
     bool taken = false;
     if (status == EI_PLAN_OK)
-        status = ei_plan_chain(ctx, b, 2, &taken);
+        status = ei_plan_chain(ctx, b, ei_plan_is_star_join(ctx, b) ? 1 : 2, &taken);
     if (status != EI_PLAN_OK || taken)
         return status;
     if (count_parts(s) == 0)

@@ -24,6 +24,9 @@ enum ei_plan_status {
 /* A row costs three times as much in a hash table that no cache of a processor holds. */
 #define EI_PLAN_CACHED_ROWS 2000000
 
+/* Marks a node that holds some branches of a longer UNION, and has no types of its own. */
+#define EI_PLAN_PART "eider_part"
+
 /* A name that stage SQL may use in FROM: a table of files or the output of an earlier stage. */
 struct ei_plan_input {
     char *name;
@@ -260,6 +263,8 @@ struct ei_plan_block {
     struct json_object *orders, *own_orders;
     /* Columns whose equal values are in one task (all of them equal to each other); or NULL. */
     struct json_object *keys;
+    struct ei_plan_frag *branches; /* of a UNION ALL in its FROM that have not met yet (unions.c) */
+    size_t branch_count;
 };
 /* A SELECT over the block's FROM and WHERE with this select list. */
 struct json_object *ei_plan_block_select(struct ei_plan_block *b, struct json_object *list_owned);
@@ -267,6 +272,20 @@ struct json_object *ei_plan_block_select(struct ei_plan_block *b, struct json_ob
 int ei_plan_block_types(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                         struct json_object *expressions, struct ei_plan_schema *out);
 void ei_plan_frag_like(struct ei_plan_frag *out, const struct ei_plan_frag *base);
+
+/* ---- unions.c ---- */
+/* Plans FROM and WHERE in each branch of a UNION ALL, if that pays; branch_count says so. */
+int ei_plan_branches_open(struct ei_plan_ctx *ctx, struct ei_plan_block *b);
+/* Sends the rows of open branches on, so that the block is like any other. */
+int ei_plan_branches_meet(struct ei_plan_ctx *ctx, struct ei_plan_block *b);
+void ei_plan_branches_release(struct ei_plan_block *b);
+/* A partial aggregate over the block's FROM, for one branch. */
+void ei_plan_branch_frag(struct ei_plan_ctx *ctx, const struct ei_plan_block *b, size_t i,
+                         const struct ei_plan_frag *over_all, struct ei_plan_frag *out);
+/* Fresh nodes: UNION ALL of some queries of an array; a FROM item with the rows of so many stages.
+ */
+struct json_object *ei_plan_union_all(struct json_object *queries, size_t begin, size_t end);
+struct json_object *ei_plan_last_stages(struct ei_plan_ctx *ctx, size_t count, const char *alias);
 
 /* ---- alternative.c ---- */
 /* Joins whose smaller side may turn out to be small enough for every task get both ways. */
@@ -280,6 +299,9 @@ bool ei_plan_divisible(struct ei_plan_ctx *ctx, const struct ei_plan_frag *f, co
 /* ---- estimate.c ---- */
 /* Of rows that nobody has seen yet. */
 uint64_t ei_plan_guess_bytes(uint64_t rows, size_t columns);
+/* The rows of a FROM item that is no table of files, and those of the largest table in it. */
+void ei_plan_guess_leaf(struct ei_plan_ctx *ctx, const struct ei_plan_leaf *leaf, double *rows,
+                        double *table_rows);
 /* How many of so many rows the block's WHERE leaves, about. */
 uint64_t ei_plan_filtered_rows(struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
                                uint64_t rows);
@@ -414,6 +436,10 @@ struct json_object *ei_plan_send_arguments(struct ei_plan_sending *s,
  * the group columns (its first ones); the last stage over its exchange. */
 const char *ei_plan_add_item(struct ei_plan_ctx *ctx, struct json_object *list,
                              struct json_object *item_owned, const char *name);
+/* The same with a name that no select alias of the block can be taken for. */
+const char *ei_plan_add_column(struct ei_plan_ctx *ctx, struct json_object *block,
+                               struct json_object *list, const char *name,
+                               struct json_object *item_owned);
 /* Where only the first `rivals` items can have that name. */
 const char *ei_plan_add_beside(struct ei_plan_ctx *ctx, struct json_object *list, size_t rivals,
                                struct json_object *item_owned, const char *name);
@@ -484,6 +510,15 @@ int ei_plan_order_range(struct ei_plan_ctx *ctx, struct ei_plan_modifiers *m,
 struct json_object *ei_plan_orders_by(struct ei_plan_modifiers *m, const char *table,
                                       const struct ei_plan_schema *schema);
 int ei_plan_setop(struct ei_plan_ctx *ctx, struct json_object *node, struct ei_plan_frag *out);
+/* Puts a SELECT around *tree that gives its columns `own` the names and types of `wanted`. */
+int ei_plan_convert(struct ei_plan_ctx *ctx, struct json_object **tree,
+                    const struct ei_plan_schema *own, const struct ei_plan_schema *wanted);
+bool ei_plan_same_types(const struct ei_plan_schema *a, const struct ei_plan_schema *b);
+bool ei_plan_can_hash(const struct ei_plan_schema *columns);
+/* Makes a stage of one side of a set operation with the columns `out`; *reader selects its rows. */
+int ei_plan_close_side(struct ei_plan_ctx *ctx, struct ei_plan_frag *f,
+                       const struct ei_plan_schema *out, bool gather, uint32_t partitions,
+                       struct json_object **reader);
 /* An aggregate in a subquery that reads only columns around it belongs to the block around it.
  * Where such a subquery is a list of one item it becomes that item; EI_PLAN_WHOLE else. */
 int ei_plan_outer_aggregates(struct ei_plan_ctx *ctx, struct json_object *node);
@@ -560,7 +595,12 @@ int ei_plan_name_parameters(struct ei_plan_ctx *ctx, struct json_object *tree);
 /* ---- explain.c ---- */
 char *ei_plan_explain(const Eider__V1__JobSpec *job, const struct ei_plan_ctx *ctx);
 
-/* ---- spell.c, fold.c ---- */
+/* ---- spell.c, fold.c, pushdown.c ---- */
+/* Of a spelled query: has spell.c looked into this node? */
+bool ei_plan_is_spelled(struct json_object *node);
+struct json_object *ei_plan_cte_query(struct json_object *entry); /* of a WITH */
+/* The same query with filters further down, which belongs to the context; or `tree` itself. */
+struct json_object *ei_plan_push_filters(struct ei_plan_ctx *ctx, struct json_object *tree);
 bool ei_plan_spell(struct ei_plan_ctx *ctx,
                    struct json_object *tree); /* false: the tree is spoilt */
 /* The same query with fewer subqueries, which belongs to the context; or NULL. */

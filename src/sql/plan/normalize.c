@@ -1,7 +1,7 @@
 /* Brings a fresh parse tree into the one form that the planner reads. DuckDB writes some things in
  * two ways (a name in parts and as a path) and others in wrappers (arguments); it reads the plainer
  * forms back with the same meaning. */
-#include "sql/plan/tree.h"
+#include "sql/plan/internal.h"
 
 #include "foundation/base/error.h"
 #include "foundation/base/mem.h"
@@ -47,6 +47,7 @@ static struct json_object *join_branches(struct json_object *setop, struct json_
     ei_tree_set(node, "cte_map", ctes);
     ei_tree_set_str(node, "setop_type", ei_tree_str(setop, "setop_type"));
     ei_tree_set(node, "setop_all", json_object_new_boolean(ei_tree_flag(setop, "setop_all")));
+    ei_tree_set(node, EI_PLAN_PART, json_object_new_boolean(true));
     set_sides(node, setop, branches, begin, end);
     return node;
 }

@@ -182,6 +182,8 @@ static int plan_split(struct planning *p) {
     if (status == EI_PLAN_OK)
         status = ei_plan_name_parameters(ctx, tree);
     if (status == EI_PLAN_OK)
+        tree = ei_plan_push_filters(ctx, tree);
+    if (status == EI_PLAN_OK)
         status = ei_plan_inline_ctes(ctx, tree);
     if (status == EI_PLAN_OK && counts_footers(ctx, tree)) {
         ctx->any_threads = false;

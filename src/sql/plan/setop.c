@@ -5,43 +5,49 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The side as a query of its own, with the types of the whole operation. */
-static struct json_object *cast_side(struct ei_plan_ctx *ctx, struct json_object *tree,
-                                     const struct ei_plan_schema *out, int *status) {
-    struct ei_buf sql = {0};
-    struct json_object *node = ei_plan_own(ctx, ei_tree_select_node());
-    struct json_object *derived = ei_tree_derived(ei_tree_copy(tree), "side");
-    struct json_object *names = ei_tree_get(derived, "column_name_alias");
-    for (size_t i = 0; i < out->count && *status == EI_PLAN_OK; i++) {
-        char *name = ei_asprintf("c%zu", i + 1);
-        json_object_array_add(names, json_object_new_string(name));
-        ei_buf_clear(&sql);
-        ei_buf_printf(&sql, "CAST(side.%s AS %s)", name, out->columns[i].type);
-        struct json_object *item = NULL;
-        *status = ei_plan_parse_expression(ctx, sql.data, &item);
-        if (*status == EI_PLAN_OK) {
-            item = ei_tree_copy(item);
-            ei_tree_set_str(item, "alias", name);
-            json_object_array_add(ei_tree_get(node, "select_list"), item);
+int ei_plan_convert(struct ei_plan_ctx *ctx, struct json_object **tree,
+                    const struct ei_plan_schema *own, const struct ei_plan_schema *wanted) {
+    struct json_object *derived = ei_tree_derived(ei_tree_copy(*tree), "side");
+    int status = EI_PLAN_OK;
+    *tree = ei_plan_own(ctx, ei_tree_select_node());
+    ei_tree_set(*tree, "from_table", derived);
+    for (size_t i = 0; i < wanted->count && status == EI_PLAN_OK; i++) {
+        const char *name = ei_plan_own_string(ctx, ei_asprintf("c%zu", i + 1));
+        const char *type = wanted->columns[i].type;
+        struct json_object *item = ei_tree_column("side", name);
+        json_object_array_add(ei_tree_get(derived, "column_name_alias"),
+                              json_object_new_string(name));
+        if (i >= own->count || strcmp(own->columns[i].type, type) != 0) {
+            const struct ei_plan_template t = {.x = ei_plan_own(ctx, item)};
+            const char *sql = ei_plan_own_string(ctx, ei_asprintf("CAST(x AS %s)", type));
+            status = ei_plan_instantiate(ctx, sql, &t, &item);
         }
-        free(name);
+        if (status != EI_PLAN_OK)
+            break;
+        ei_tree_set_str(item, "alias", wanted->columns[i].name);
+        json_object_array_add(ei_tree_get(*tree, "select_list"), item);
     }
-    ei_tree_set(node, "from_table", derived);
-    ei_buf_release(&sql);
-    return node;
+    return status;
 }
 
-static int close_side(struct ei_plan_ctx *ctx, struct ei_plan_frag *f,
-                      const struct ei_plan_schema *out, bool gather, uint32_t partitions,
-                      struct json_object **reader) {
+bool ei_plan_same_types(const struct ei_plan_schema *a, const struct ei_plan_schema *b) {
+    bool same = a->count == b->count;
+    for (size_t i = 0; same && i < a->count; i++)
+        same = strcmp(a->columns[i].type, b->columns[i].type) == 0;
+    return same;
+}
+
+int ei_plan_close_side(struct ei_plan_ctx *ctx, struct ei_plan_frag *f,
+                       const struct ei_plan_schema *out, bool gather, uint32_t partitions,
+                       struct json_object **reader) {
     int status = EI_PLAN_OK;
     uint32_t *keys = ei_calloc(out->count + 1, sizeof *keys);
     size_t key_count = 0;
     for (size_t i = 0; i < out->count; i++)
         if (ei_plan_hashable(out->columns[i].type))
             keys[key_count++] = (uint32_t)i;
-    if (!gather)
-        f->tree = cast_side(ctx, f->tree, out, &status);
+    if (!gather && !ei_plan_same_types(&f->out, out)) /* equal values must have equal hashes */
+        status = ei_plan_convert(ctx, &f->tree, &f->out, out);
     const char *input = NULL;
     if (status == EI_PLAN_OK)
         status = ei_plan_close(ctx, f,
@@ -68,11 +74,21 @@ static int close_side(struct ei_plan_ctx *ctx, struct ei_plan_frag *f,
     return EI_PLAN_OK;
 }
 
-static bool can_hash(const struct ei_plan_schema *out) {
+bool ei_plan_can_hash(const struct ei_plan_schema *out) {
     for (size_t i = 0; i < out->count; i++)
         if (ei_plan_hashable(out->columns[i].type))
             return true;
     return false;
+}
+
+/* A set operation without ALL does not count how often a row comes, so a task sends it once. */
+static void drop_duplicates(struct ei_plan_ctx *ctx, struct ei_plan_frag *f) {
+    if (f->spread != EI_PLAN_SPLIT || !ei_plan_is_streaming(ctx, f->tree))
+        return;
+    for (size_t i = 0; i < f->out.count; i++)
+        if (!ei_plan_hashable(f->out.columns[i].type))
+            return;
+    ei_plan_add_distinct(f->tree);
 }
 
 static int plan_sides(struct ei_plan_ctx *ctx, struct json_object *node, bool gather,
@@ -80,12 +96,14 @@ static int plan_sides(struct ei_plan_ctx *ctx, struct json_object *node, bool ga
     static const char *const KEYS[2] = {"left", "right"};
     int status = EI_PLAN_OK;
     uint32_t partitions = ei_plan_partitions(ctx, sides[0].rows + sides[1].rows);
-    gather = gather || partitions == 1 || !can_hash(&out->out);
+    gather = gather || partitions == 1 || !ei_plan_can_hash(&out->out);
     bool single = sides[0].spread == EI_PLAN_SINGLE && sides[1].spread == EI_PLAN_SINGLE;
     for (size_t i = 0; i < 2 && status == EI_PLAN_OK; i++) {
         struct json_object *reader = sides[i].tree;
+        if (!single && !ei_tree_flag(node, "setop_all"))
+            drop_duplicates(ctx, &sides[i]);
         if (!single)
-            status = close_side(ctx, &sides[i], &out->out, gather, partitions, &reader);
+            status = ei_plan_close_side(ctx, &sides[i], &out->out, gather, partitions, &reader);
         if (status == EI_PLAN_OK)
             ei_tree_set(node, KEYS[i], ei_tree_copy(reader));
     }
@@ -97,21 +115,44 @@ static int plan_sides(struct ei_plan_ctx *ctx, struct json_object *node, bool ga
     return status;
 }
 
-int ei_plan_setop(struct ei_plan_ctx *ctx, struct json_object *node, struct ei_plan_frag *out) {
+static int plan_setop(struct ei_plan_ctx *ctx, struct json_object *node, struct ei_plan_frag *out);
+
+/* Each branch of a longer UNION is cast once, to the types of all: twice can give another value. */
+static int plan_side(struct ei_plan_ctx *ctx, struct json_object *node, const char *key,
+                     const struct ei_plan_schema *all, struct ei_plan_frag *out) {
+    struct json_object *side = ei_tree_get(node, key);
+    if (!ei_tree_is(node, "setop_type", "UNION"))
+        return ei_plan_node(ctx, side, out);
+    if (ei_tree_flag(side, EI_PLAN_PART)) {
+        ei_plan_schema_copy(&out->out, all);
+        return plan_setop(ctx, side, out);
+    }
+    int status = ei_plan_node(ctx, side, out);
+    if (status != EI_PLAN_OK || !ei_tree_flag(node, EI_PLAN_PART) ||
+        ei_plan_same_types(&out->out, all))
+        return status;
+    status = ei_plan_convert(ctx, &out->tree, &out->out, all);
+    ei_plan_schema_release(&out->out);
+    ei_plan_schema_copy(&out->out, all);
+    return status;
+}
+
+/* out->out has its columns. */
+static int plan_setop(struct ei_plan_ctx *ctx, struct json_object *node, struct ei_plan_frag *out) {
     struct ei_plan_modifiers m = {0};
     struct ei_plan_frag sides[2] = {{0}, {0}};
-    int status = ei_plan_describe(ctx, node, &out->out);
+    int status = EI_PLAN_OK;
     struct json_object *modifiers = ei_plan_own(ctx, ei_tree_copy(ei_tree_get(node, "modifiers")));
     ei_plan_modifiers_take(ctx, node, &m);
     m.of_result = node == ctx->root;
     const char *type = ei_tree_str(node, "setop_type");
     bool all = strcmp(type, "UNION") == 0 && ei_tree_flag(node, "setop_all");
-    if (status == EI_PLAN_OK && m.distinct)
+    if (m.distinct)
         status = ei_plan_whole(ctx, "DISTINCT over a set operation");
     if (status == EI_PLAN_OK)
-        status = ei_plan_node(ctx, ei_tree_get(node, "left"), &sides[0]);
+        status = plan_side(ctx, node, "left", &out->out, &sides[0]);
     if (status == EI_PLAN_OK)
-        status = ei_plan_node(ctx, ei_tree_get(node, "right"), &sides[1]);
+        status = plan_side(ctx, node, "right", &out->out, &sides[1]);
     bool by_name = strcmp(type, "UNION_BY_NAME") == 0;
     if (status == EI_PLAN_OK)
         status = plan_sides(ctx, node, by_name || (all && (!ctx->in_from || m.limit != NULL)),
@@ -129,4 +170,9 @@ int ei_plan_setop(struct ei_plan_ctx *ctx, struct json_object *node, struct ei_p
         status = ei_plan_order_limit(ctx, &m, out);
     ei_plan_modifiers_release(&m);
     return status;
+}
+
+int ei_plan_setop(struct ei_plan_ctx *ctx, struct json_object *node, struct ei_plan_frag *out) {
+    int status = ei_plan_describe(ctx, node, &out->out);
+    return status == EI_PLAN_OK ? plan_setop(ctx, node, out) : status;
 }

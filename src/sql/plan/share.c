@@ -17,7 +17,8 @@ int ei_plan_share(struct ei_plan_ctx *ctx, struct json_object *query, bool *shar
     if (!weight.heavy || !ei_plan_binds(ctx, copy))
         return EI_PLAN_OK;
     ei_plan_separate(ctx, copy);
-    int status = ei_plan_node(ctx, copy, &frag);
+    struct json_object *folded = ei_plan_fold(ctx, copy);
+    int status = ei_plan_node(ctx, folded != NULL ? folded : copy, &frag);
     if (status == EI_PLAN_OK && is_small(ctx, &frag) && frag.out.count > 0) {
         status = ei_plan_close(ctx, &frag, EIDER__V1__DISTRIBUTION__DISTRIBUTION_BROADCAST, NULL, 0,
                                1, &input);

@@ -48,13 +48,19 @@ static struct json_object *item_named(struct json_object *from, const char *name
 
 static struct origin origin_of(const struct search *s, struct sides in, struct json_object *ref);
 
-/* Of a query that only picks columns and filters rows. */
+static bool note_expansion(void *arg, struct json_object *node) {
+    bool *found = arg;
+    *found |= ei_tree_is(node, "class", "STAR") || ei_tree_is(node, "function_name", "unnest") ||
+              ei_tree_is(node, "function_name", "unlist");
+    return !*found;
+}
+
+/* Of a query that treats each row by itself, and has one column for each item of its list. */
 static struct origin origin_at(const struct search *s, struct json_object *query, size_t at) {
     struct json_object *list = ei_tree_get(query, "select_list");
-    for (size_t i = 0; i < ei_tree_len(list); i++)
-        if (!ei_tree_is_ref(ei_tree_at(list, i)))
-            return (struct origin){0};
-    if (at >= ei_tree_len(list) || ei_tree_get(query, "sample") != NULL ||
+    bool expands = false;
+    ei_tree_walk_block(list, note_expansion, &expands);
+    if (expands || at >= ei_tree_len(list) || ei_tree_get(query, "sample") != NULL ||
         !ei_plan_is_streaming(s->ctx, query))
         return (struct origin){0};
     return origin_of(s, (struct sides){ei_tree_get(query, "from_table"), NULL},

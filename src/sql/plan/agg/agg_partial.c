@@ -201,7 +201,7 @@ int ei_plan_aggregate_partial(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
     first.rows = keys == 0 ? 1 : ei_plan_partial_rows(ctx, b, list, keys);
     const char *input = NULL;
     status = ei_plan_aggregate_send(ctx, b, a, &first, out, &input);
-    if (status == EI_PLAN_OK) {
+    if (status == EI_PLAN_OK && b->branch_count == 0) {
         ei_plan_offer_ungrouped(ctx, b, keys);
         ei_plan_sums_beside(ctx, b, a, keys);
     }

@@ -125,17 +125,35 @@ static bool is_grouped(struct ei_plan_block *b, struct ei_plan_agg *a) {
 }
 
 /* How many groups are left of the rows: a guess. */
-static uint64_t count_groups(const struct ei_plan_block *b) {
-    return b->base.rows / (ei_tree_get(b->node, "having") == NULL ? 8 : 80) + 1;
+static uint64_t count_groups(const struct ei_plan_ctx *ctx, const struct ei_plan_block *b,
+                             const struct ei_plan_agg *a) {
+    double most = ei_plan_groups_of(ctx, &b->scope, a->groups, ei_tree_len(a->groups));
+    uint64_t groups = b->base.rows / 8;
+    if (most > 0 && most < (double)groups && !a->sets)
+        groups = (uint64_t)most;
+    return groups / (ei_tree_get(b->node, "having") == NULL ? 1 : 10) + 1;
 }
 
-static void aggregate_in_place(struct ei_plan_block *b, struct ei_plan_frag *out) {
+static void aggregate_in_place(const struct ei_plan_ctx *ctx, struct ei_plan_block *b,
+                               const struct ei_plan_agg *a, struct ei_plan_frag *out) {
     ei_plan_frag_like(out, &b->base);
     free(out->what);
     out->what = ei_asprintf("%s, aggregate", b->base.what);
-    out->rows = count_groups(b);
+    out->rows = count_groups(ctx, b, a);
     out->tree = b->node;
     ei_plan_schema_copy(&out->out, &b->out);
+}
+
+static int aggregate_in_stages(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
+                               struct ei_plan_agg *a, struct ei_plan_frag *out) {
+    bool one_distinct = ei_plan_aggregate_is_one_distinct(ctx, b, a);
+    if (!one_distinct && (all_partial(a) || partial_by_value(ctx, b, a)))
+        return ei_plan_aggregate_partial(ctx, b, a, out);
+    int status = ei_plan_branches_meet(ctx, b);
+    if (status != EI_PLAN_OK)
+        return status;
+    return one_distinct ? ei_plan_aggregate_one_distinct(ctx, b, a, out)
+                        : ei_plan_aggregate_raw(ctx, b, a, out);
 }
 
 int ei_plan_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct ei_plan_frag *out) {
@@ -153,19 +171,13 @@ int ei_plan_aggregate(struct ei_plan_ctx *ctx, struct ei_plan_block *b, struct e
     a.map.to = ei_plan_own(ctx, json_object_new_array());
     status = check_order(ctx, &a);
     if (status == EI_PLAN_OK && is_grouped(b, &a)) {
-        aggregate_in_place(b, out);
+        aggregate_in_place(ctx, b, &a, out);
         return status;
     }
     if (status == EI_PLAN_OK)
         status = set_rules(ctx, b, &a);
-    if (status == EI_PLAN_OK) {
-        if (ei_plan_aggregate_is_one_distinct(ctx, b, &a))
-            status = ei_plan_aggregate_one_distinct(ctx, b, &a, out);
-        else if (all_partial(&a) || partial_by_value(ctx, b, &a))
-            status = ei_plan_aggregate_partial(ctx, b, &a, out);
-        else
-            status = ei_plan_aggregate_raw(ctx, b, &a, out);
-    }
+    if (status == EI_PLAN_OK)
+        status = aggregate_in_stages(ctx, b, &a, out);
     if (a.types != NULL)
         ei_plan_schema_release(a.types);
     free(a.types);
@@ -222,10 +234,17 @@ int ei_plan_aggregate_send(struct ei_plan_ctx *ctx, struct ei_plan_block *b, str
     uint32_t partitions = ei_plan_partitions_up_to(ctx, first->rows, b->base.rows);
     partitions = EI_MAX(partitions, b->least_partitions);
     bool gather = key_count == 0 || a->sets || b->has_window || partitions == 1;
-    status = ei_plan_close(ctx, first,
-                           gather ? EIDER__V1__DISTRIBUTION__DISTRIBUTION_GATHER
-                                  : EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH,
-                           keys, key_count, partitions, input);
+    Eider__V1__Distribution how = gather ? EIDER__V1__DISTRIBUTION__DISTRIBUTION_GATHER
+                                         : EIDER__V1__DISTRIBUTION__DISTRIBUTION_HASH;
+    if (b->branch_count == 0)
+        status = ei_plan_close(ctx, first, how, keys, key_count, partitions, input);
+    for (size_t i = 0; i < b->branch_count && status == EI_PLAN_OK; i++) {
+        struct ei_plan_frag branch;
+        ei_plan_branch_frag(ctx, b, i, first, &branch);
+        status =
+            ei_plan_close(ctx, &branch, how, keys, key_count, partitions, i == 0 ? input : NULL);
+        ei_plan_frag_release(&branch);
+    }
     free(keys);
     if (status == EI_PLAN_OK)
         ctx->stages[ctx->stage_count - 1]->keeps_partitions = b->least_partitions > 0;
@@ -236,7 +255,10 @@ int ei_plan_aggregate_send(struct ei_plan_ctx *ctx, struct ei_plan_block *b, str
 
 int ei_plan_aggregate_finish(struct ei_plan_ctx *ctx, struct ei_plan_block *b,
                              struct ei_plan_agg *a, const char *input, struct ei_plan_frag *out) {
-    out->rows = ei_tree_len(a->groups) == 0 ? 1 : count_groups(b);
+    out->rows = ei_tree_len(a->groups) == 0 ? 1 : count_groups(ctx, b, a);
     out->what = ei_strdup("final aggregate");
-    return ei_plan_rewrite_block(ctx, b, &a->map, input, out);
+    int status = ei_plan_rewrite_block(ctx, b, &a->map, input, out);
+    if (status == EI_PLAN_OK && b->branch_count > 0)
+        ei_tree_set(out->tree, "from_table", ei_plan_last_stages(ctx, b->branch_count, input));
+    return status;
 }

@@ -1,10 +1,12 @@
 /* Joins of several large tables: in which order, and for each step which side moves.
  *
- * The pair of units with the smallest guessed result is joined first. A side that is small goes to
- * every task of the other; else both are sent by a key of theirs, and the next steps go on from
+ * Joins that filter a unit where it is come first, and those that only widen it come last. Within
+ * each kind, the pair with the smallest guessed result is joined first. A side that is small goes
+ * to every task of the other; else both are sent by a key of theirs, and the next steps go on from
  * there: a chain of joins, each over the columns that are still needed. */
 #include "sql/plan/join/graph.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +25,8 @@
 #define WHOLE_COPIES_MAX 4
 /* So few are copied in less time than another stage takes. */
 #define COPY_ROWS 100000
+/* A join that keeps at most this part of the rows is a filter. */
+#define FILTER_PART 0.8
 
 static bool is_heavy(const struct ei_plan_leaf *leaf) {
     return leaf->has_frag || (leaf->heavy && leaf->input != NULL);
@@ -320,6 +324,10 @@ static int merge(struct ei_plan_graph *g, struct ei_plan_unit *a, struct ei_plan
             status = ei_plan_unit_cut(g, small, SIZE_MAX);
         else
             status = ei_plan_whole(g->ctx, "large tables are joined without a shared key");
+    } else if (a->spread || b->spread) {
+        struct ei_plan_unit *small = a->spread ? b : a, *large = a->spread ? a : b;
+        if (ei_plan_pays_as_stage(g, small, large, rows))
+            status = copy_for(g, small, large);
     }
     if (status != EI_PLAN_OK)
         return status;
@@ -434,12 +442,12 @@ static struct ei_plan_unit *unit_with(struct ei_plan_graph *g, uint64_t mask) {
 }
 
 /* SEMI and ANTI joins with something that every task can have are filters: as early as can be. */
-static int attach_filters(struct ei_plan_graph *g) {
+static int attach_filters(struct ei_plan_graph *g, bool copies) {
     int status = EI_PLAN_OK;
     for (size_t i = 0; i < g->attachment_count && status == EI_PLAN_OK; i++) {
         struct ei_plan_attachment *t = &g->attachments[i];
         struct ei_plan_unit *u = unit_with(g, t->left_mask), *r = &g->units[t->unit];
-        if (t->done || strcmp(t->type, "LEFT") == 0 || u == NULL)
+        if (t->done || strcmp(t->type, "LEFT") == 0 || u == NULL || (r->spread && !copies))
             continue;
         if (!r->spread || (u->spread && pays_to_copy(g, r, u, SIZE_MAX)) ||
             attachment_follows(g, u, t))
@@ -460,39 +468,63 @@ static int attach_next(struct ei_plan_graph *g, bool *changed) {
     return EI_PLAN_OK;
 }
 
-/* The pair with the smallest result: first of those that an equality joins. */
-static int merge_next(struct ei_plan_graph *g, bool cross, bool *changed) {
+enum step { FILTERS, JOINS, WIDENS, MULTIPLIES };
+
+static enum step step_of(const struct ei_plan_graph *g, const struct ei_plan_unit *a,
+                         const struct ei_plan_unit *b, double *rows) {
+    bool connected, a_stays = a->spread == b->spread ? a->rows >= b->rows : a->spread;
+    const struct ei_plan_unit *stays = a_stays ? a : b, *other = a_stays ? b : a;
+    *rows = ei_plan_join_rows(g, a, b, &connected);
+    if (!connected)
+        return MULTIPLIES;
+    if (*rows <= FILTER_PART * stays->rows &&
+        (!other->spread || pays_to_copy(g, other, stays, shared_class(g, a, b))))
+        return FILTERS;
+    return stays->spread && !other->spread ? WIDENS : JOINS;
+}
+
+/* Takes the best step, unless it is of a later kind than `last`. */
+static int merge_next(struct ei_plan_graph *g, enum step last, bool *changed) {
     struct ei_plan_unit *a = NULL, *b = NULL;
-    double least = 0;
+    enum step best = last;
+    double least = INFINITY;
     for (size_t i = 0; i < g->unit_count; i++)
         for (size_t j = 0; j < i; j++) {
             struct ei_plan_unit *x = &g->units[j], *y = &g->units[i];
-            bool connected;
+            double rows;
             if (!x->alive || !y->alive || x->attached || y->attached)
                 continue;
-            double rows = ei_plan_join_rows(g, x, y, &connected);
-            if (connected == cross || (a != NULL && rows >= least))
+            enum step step = step_of(g, x, y, &rows);
+            if (step > best || (step == best && a != NULL && rows >= least))
                 continue;
             a = x;
             b = y;
+            best = step;
             least = rows;
         }
     *changed = a != NULL;
     return a == NULL ? EI_PLAN_OK : merge(g, a, b);
 }
 
+static int join_next(struct ei_plan_graph *g, bool *changed) {
+    int status = attach_filters(g, false);
+    if (status == EI_PLAN_OK)
+        status = merge_next(g, FILTERS, changed);
+    if (status == EI_PLAN_OK && !*changed)
+        status = attach_filters(g, true);
+    if (status == EI_PLAN_OK && !*changed)
+        status = merge_next(g, WIDENS, changed);
+    if (status == EI_PLAN_OK && !*changed)
+        status = attach_next(g, changed);
+    if (status == EI_PLAN_OK && !*changed)
+        status = merge_next(g, MULTIPLIES, changed);
+    return status;
+}
+
 static int join_all(struct ei_plan_graph *g) {
-    int status = attach_filters(g);
-    bool changed = true;
-    while (status == EI_PLAN_OK && changed) {
-        status = merge_next(g, false, &changed);
-        if (status == EI_PLAN_OK && !changed)
-            status = attach_next(g, &changed);
-        if (status == EI_PLAN_OK && !changed)
-            status = merge_next(g, true, &changed);
-        if (status == EI_PLAN_OK && changed)
-            status = attach_filters(g);
-    }
+    int status = EI_PLAN_OK;
+    for (bool changed = true; status == EI_PLAN_OK && changed;)
+        status = join_next(g, &changed);
     return status;
 }
 

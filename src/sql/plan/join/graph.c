@@ -108,7 +108,7 @@ static bool is_right(struct json_object *join) {
 
 /* Inner joins of items, and outer, SEMI and ANTI joins whose other side is one item. USING means
  * the right side's column in a RIGHT JOIN. */
-static bool has_form(struct json_object *from) {
+bool ei_plan_graph_has_form(struct json_object *from) {
     if (!ei_tree_is(from, "type", "JOIN"))
         return true;
     struct json_object *left = ei_tree_get(from, "left"), *right = ei_tree_get(from, "right");
@@ -117,7 +117,8 @@ static bool has_form(struct json_object *from) {
     bool other = is_type(from, "LEFT", "SEMI", "ANTI") && !ei_tree_is(right, "type", "JOIN");
     bool mirrored = is_right(from) && !ei_tree_is(left, "type", "JOIN") &&
                     ei_tree_len(ei_tree_get(from, "using_columns")) == 0;
-    return regular && (inner || other || mirrored) && has_form(left) && has_form(right);
+    return regular && (inner || other || mirrored) && ei_plan_graph_has_form(left) &&
+           ei_plan_graph_has_form(right);
 }
 
 static void hidden_leaves(const struct ei_plan_scope *s, struct json_object *from, uint64_t *mask) {
@@ -226,9 +227,12 @@ static void add_units(struct ei_plan_graph *g) {
             rows = all = (double)EI_MAX(input->relation->rows, 1);
         else if (leaf->has_frag)
             all = EI_MAX(rows, (double)leaf->table_rows);
+        else
+            ei_plan_guess_leaf(g->ctx, leaf, &rows, &all);
         g->leaf_rows[i] = all;
         g->units[i] = (struct ei_plan_unit){.mask = 1ULL << i,
                                             .alive = true,
+                                            .reduced = rows < all,
                                             .where = ei_plan_own(g->ctx, json_object_new_array()),
                                             .key_class = SIZE_MAX,
                                             .rows = rows,
@@ -241,7 +245,7 @@ int ei_plan_graph_init(struct ei_plan_graph *g, struct ei_plan_ctx *ctx, struct 
     *g = (struct ei_plan_graph){.ctx = ctx, .b = b};
     struct json_object *from = ei_tree_get(b->node, "from_table");
     uint64_t hidden = 0;
-    if (b->scope.opaque || b->scope.count > EI_GRAPH_LEAVES_MAX || !has_form(from))
+    if (b->scope.opaque || b->scope.count > EI_GRAPH_LEAVES_MAX || !ei_plan_graph_has_form(from))
         return ei_plan_whole(ctx,
                              "a join of large tables that is not INNER, LEFT, RIGHT, SEMI or ANTI");
     hidden_leaves(&b->scope, from, &hidden);

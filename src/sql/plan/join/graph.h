@@ -71,6 +71,7 @@ struct ei_plan_graph {
 /* ---- graph.c ---- */
 /* EI_PLAN_WHOLE: not a graph that can be handled; nothing was changed then. */
 int ei_plan_graph_init(struct ei_plan_graph *g, struct ei_plan_ctx *ctx, struct ei_plan_block *b);
+bool ei_plan_graph_has_form(struct json_object *from);
 void ei_plan_graph_release(struct ei_plan_graph *g);
 uint64_t ei_plan_graph_mask(const struct ei_plan_graph *g, struct json_object *expression);
 /* The column of a unit that belongs to a class of equal columns; false if it has none. */
@@ -130,6 +131,13 @@ void ei_plan_note_copy(struct ei_plan_graph *g, const struct ei_plan_unit *small
 /* DuckDB hands the keys of a small side to the scan of the large one if the join has one condition
  * only. With more, the key that leaves least filters the large unit by itself, beside the join. */
 void ei_plan_imply_keys(struct ei_plan_graph *g, struct ei_plan_unit *u);
+
+/* ---- dimensions.c ---- */
+/* Does the block join a large table with a small one that is filtered? */
+bool ei_plan_is_star_join(struct ei_plan_ctx *ctx, const struct ei_plan_block *b);
+/* Should a unit that every task could read be a stage before it is joined? */
+bool ei_plan_pays_as_stage(const struct ei_plan_graph *g, const struct ei_plan_unit *small,
+                           const struct ei_plan_unit *large, double joined_rows);
 
 /* ---- follow.c ---- */
 /* Would each task of `large` get only its own range of a copy that is joined by this class? */

@@ -72,9 +72,11 @@ static void filter_by(struct ei_plan_graph *g, struct ei_plan_unit *u,
                           ei_tree_column(place->table, place->column));
     ei_tree_set(query, "from_table", ei_plan_unit_placed(g, small->from));
     ei_tree_set(query, "where_clause", ei_plan_unit_where(g, small));
-    json_object_array_add(
-        u->where,
-        ei_tree_in(ei_tree_column(leaf->alias, leaf->columns.columns[x.column].name), query));
+    struct json_object *filter =
+        ei_tree_in(ei_tree_column(leaf->alias, leaf->columns.columns[x.column].name), query);
+    if (ei_tree_len(small->where) == 0) /* a runtime filter would have the keys of all its rows */
+        ei_tree_set(filter, EI_PLAN_OPTIONAL, json_object_new_boolean(true));
+    json_object_array_add(u->where, filter);
     u->rows = EI_MIN(u->rows, rows);
     u->reduced = true;
 }

@@ -5,6 +5,14 @@
 #include <string.h>
 #include <strings.h>
 
+#define UNMATCHED_PART 0.8
+
+/* LEFT JOIN r ... WHERE r.x IS NULL is an anti join, which mostly takes out a few exceptions. */
+static bool finds_unmatched(const struct ei_plan_graph *g, const struct ei_plan_conjunct *c) {
+    return ei_tree_is(c->expression, "type", "OPERATOR_IS_NULL") &&
+           g->units[__builtin_ctzll(c->mask)].attached;
+}
+
 void ei_plan_unit_filter(struct ei_plan_graph *g, struct ei_plan_unit *u) {
     for (size_t i = 0; i < g->conjunct_count; i++) {
         struct ei_plan_conjunct *c = &g->conjuncts[i];
@@ -15,7 +23,8 @@ void ei_plan_unit_filter(struct ei_plan_graph *g, struct ei_plan_unit *u) {
         json_object_array_add(u->where, json_object_get(c->expression));
         if (ei_plan_graph_equality(g, c->expression, &a, &b))
             continue; /* the join's own guess has it */
-        u->rows *= ei_plan_selectivity(g->guess, c->expression);
+        u->rows *=
+            finds_unmatched(g, c) ? UNMATCHED_PART : ei_plan_selectivity(g->guess, c->expression);
         u->rows = EI_MAX(u->rows, 1.0);
         u->reduced = true;
     }
@@ -73,10 +82,10 @@ bool *ei_plan_unit_needed(const struct ei_plan_graph *g) {
     return p.needed;
 }
 
-/* A name for a stage's column that no select alias can be taken for. */
-static const char *free_name(const struct ei_plan_graph *g, struct json_object *list,
-                             const char *name, struct json_object *item_owned) {
-    struct json_object *items = ei_tree_get(g->b->node, "select_list");
+const char *ei_plan_add_column(struct ei_plan_ctx *ctx, struct json_object *block,
+                               struct json_object *list, const char *name,
+                               struct json_object *item_owned) {
+    struct json_object *items = ei_tree_get(block, "select_list");
     char *wanted = ei_strdup(name);
     for (size_t i = 0; i < ei_tree_len(items); i++) {
         const char *alias = ei_tree_str(ei_tree_at(items, i), "alias");
@@ -88,7 +97,7 @@ static const char *free_name(const struct ei_plan_graph *g, struct json_object *
         wanted = longer;
         i = (size_t)-1;
     }
-    const char *given = ei_plan_add_item(g->ctx, list, item_owned, wanted);
+    const char *given = ei_plan_add_item(ctx, list, item_owned, wanted);
     free(wanted);
     return given;
 }
@@ -119,7 +128,7 @@ static int add_key(struct ei_plan_graph *g, struct ei_plan_unit *u, size_t class
     ei_buf_release(&sql);
     *key = (uint32_t)ei_tree_len(list);
     if (status == EI_PLAN_OK)
-        (void)free_name(g, list, "join_key", ei_tree_copy(item));
+        (void)ei_plan_add_column(g->ctx, g->b->node, list, "join_key", ei_tree_copy(item));
     return status;
 }
 
@@ -195,8 +204,8 @@ static struct json_object *columns_of(struct ei_plan_graph *g, const struct ei_p
                 continue;
             }
             struct json_object *item = ei_tree_column(g->places[n].table, g->places[n].column);
-            next[n].column =
-                free_name(g, list, g->b->scope.leaves[l].columns.columns[c].name, item);
+            next[n].column = ei_plan_add_column(
+                g->ctx, g->b->node, list, g->b->scope.leaves[l].columns.columns[c].name, item);
             next[n].table = input;
         }
     free(needed);

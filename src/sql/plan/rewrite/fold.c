@@ -96,18 +96,11 @@ static bool guards(struct folding *f) {
 
 /* ---- folding ---- */
 
-/* What spell.c did not look into binds by itself, and may use the same aliases. */
-static bool is_spelled(struct json_object *node) {
-    return ei_tree_len(ei_tree_get(node, "column_name_alias")) == 0 &&
-           !ei_tree_is(node, "type", "PIVOT") && !ei_tree_is(node, "type", "TABLE_FUNCTION") &&
-           !ei_tree_is(node, "type", "EXPRESSION_LIST");
-}
-
 static bool put_columns(void *leaf, struct json_object *node) {
     struct json_object *column = column_behind(leaf, node);
     if (column != NULL)
         ei_tree_replace(node, ei_tree_copy(column));
-    return node != leaf && is_spelled(node);
+    return node != leaf && ei_plan_is_spelled(node);
 }
 
 static bool has_full(struct json_object *from) {
@@ -153,7 +146,7 @@ static void fold_from(struct folding *f, struct json_object *from, struct json_o
 /* Inner blocks first. */
 static bool fold_blocks(void *ctx, struct json_object *node) {
     if (!ei_tree_is(node, "type", "SELECT_NODE"))
-        return is_spelled(node);
+        return ei_plan_is_spelled(node);
     json_object_object_foreach(node, key, child) {
         (void)key;
         ei_tree_walk(child, fold_blocks, ctx);
@@ -170,7 +163,7 @@ static bool write_products(void *arg, struct json_object *node) {
         ei_tree_set_str(node, "ref_type", "REGULAR");
         ei_tree_set(node, "condition", ei_tree_equal(ei_tree_int(1), ei_tree_int(1)));
     }
-    return is_spelled(node);
+    return ei_plan_is_spelled(node);
 }
 
 /* Is there a join, or a filter over one or with a subquery, that such a subquery stands in the way

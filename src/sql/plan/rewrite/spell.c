@@ -17,6 +17,7 @@ struct item {
 struct block {
     struct ei_plan_ctx *ctx;
     struct json_object *aliases; /* of the statement, in use */
+    struct json_object *ctes;    /* of the statement: [name, names of its columns] */
     const struct block *outer;
     struct item *items;
     size_t count, capacity;
@@ -103,6 +104,16 @@ static bool spell_part(void *arg, struct json_object *node) {
 
 /* ---- FROM ---- */
 
+static struct json_object *cte_columns(const struct block *b, struct json_object *from) {
+    for (size_t i = 0; ei_tree_is(from, "type", "BASE_TABLE") && i < ei_tree_len(b->ctes); i++) {
+        struct json_object *cte = ei_tree_at(b->ctes, i);
+        if (strcasecmp(json_object_get_string(ei_tree_at(cte, 0)),
+                       ei_tree_str(from, "table_name")) == 0)
+            return ei_tree_at(cte, 1);
+    }
+    return NULL;
+}
+
 static bool learn_names(struct block *b, struct json_object *from, struct item *item) {
     struct ei_plan_scope s = {0};
     item->written = ei_plan_own_string(b->ctx, ei_strdup(ei_tree_str(from, "alias")));
@@ -110,6 +121,13 @@ static bool learn_names(struct block *b, struct json_object *from, struct item *
     if (ei_tree_is(from, "type", "SUBQUERY") &&
         ei_tree_len(ei_tree_get(from, "column_name_alias")) == 0)
         return spell_node(b, ei_plan_query_of(from), item->names);
+    struct json_object *of_cte = cte_columns(b, from);
+    if (of_cte != NULL) {
+        item->names = of_cte;
+        if (item->written[0] == '\0')
+            item->written = ei_tree_str(from, "table_name");
+        return ei_tree_len(ei_tree_get(from, "column_name_alias")) == 0;
+    }
     bool known = ei_plan_scope_init(b->ctx, from, &s) == EI_PLAN_OK && !s.opaque;
     for (size_t i = 0; known && i < s.leaves[0].columns.count; i++)
         json_object_array_add(item->names,
@@ -224,7 +242,8 @@ static void spell_clauses(struct block *b, struct json_object *node, struct json
 /* `names` gets those of its columns; NULL: nobody uses them. */
 static bool spell_node(const struct block *outer, struct json_object *node,
                        struct json_object *names) {
-    struct block b = {.ctx = outer->ctx, .aliases = outer->aliases, .outer = outer};
+    struct block b = {
+        .ctx = outer->ctx, .aliases = outer->aliases, .ctes = outer->ctes, .outer = outer};
     if (ei_tree_len(ei_tree_get(ei_tree_get(node, "cte_map"), "map")) > 0)
         return false;
     if (ei_tree_is(node, "type", "SET_OPERATION_NODE"))
@@ -244,7 +263,41 @@ static bool spell_node(const struct block *outer, struct json_object *node,
     return !b.failed && count_name(names, "") == 0;
 }
 
+struct json_object *ei_plan_cte_query(struct json_object *entry) {
+    return ei_tree_get(ei_tree_get(ei_tree_get(entry, "value"), "query"), "node");
+}
+
+/* A CTE with the name of an input would hide it only from some of the statement. */
+static bool spell_cte(const struct block *all, struct json_object *entry) {
+    struct json_object *names = json_object_new_array(), *cte = json_object_new_array();
+    const char *name = ei_tree_str(entry, "key");
+    bool plain = ei_plan_input_find(all->ctx, name) == NULL &&
+                 ei_tree_len(ei_tree_get(ei_tree_get(entry, "value"), "aliases")) == 0 &&
+                 spell_node(all, ei_plan_cte_query(entry), names);
+    json_object_array_add(cte, json_object_new_string(name));
+    json_object_array_add(cte, names);
+    json_object_array_add(all->ctes, cte);
+    return plain;
+}
+
 bool ei_plan_spell(struct ei_plan_ctx *ctx, struct json_object *tree) {
-    struct block all = {.ctx = ctx, .aliases = ei_plan_own(ctx, json_object_new_array())};
-    return spell_node(&all, tree, NULL);
+    struct block all = {.ctx = ctx,
+                        .aliases = ei_plan_own(ctx, json_object_new_array()),
+                        .ctes = ei_plan_own(ctx, json_object_new_array())};
+    struct json_object *with = ei_tree_get(tree, "cte_map");
+    struct json_object *map = json_object_get(ei_tree_get(with, "map"));
+    bool plain = true;
+    for (size_t i = 0; plain && i < ei_tree_len(map); i++)
+        plain = spell_cte(&all, ei_tree_at(map, i));
+    ei_tree_set(with, "map", NULL); /* only a WITH further inside ends the attempt */
+    plain = plain && spell_node(&all, tree, NULL);
+    ei_tree_set(with, "map", map);
+    return plain;
+}
+
+/* What was not looked into binds by itself, and may use the same aliases. */
+bool ei_plan_is_spelled(struct json_object *node) {
+    return ei_tree_len(ei_tree_get(node, "column_name_alias")) == 0 &&
+           !ei_tree_is(node, "type", "PIVOT") && !ei_tree_is(node, "type", "TABLE_FUNCTION") &&
+           !ei_tree_is(node, "type", "EXPRESSION_LIST");
 }
