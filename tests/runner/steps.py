@@ -29,6 +29,7 @@ THREADED = ("rpc", "http")  # unit tests that also run under ThreadSanitizer
 SANITIZED_E2E = (("sql_basic",), ("sql_basic", "faults", "strangers", "kv", "zookeeper", "store"))
 CLIENTS = {"spark": ["test_programs", "test_a_program_runs_inside_of_the_cluster"], "mrjob": [], "webhdfs": [],
            "spark_sql_files": []}
+FULL_LIMIT_S = 3600  # without sampling, several steps compute for ten minutes
 KILL_SEED, MASTER_SEED, PROGRAM_SEED = "41361", "155681", "70207"  # `make soak` draws new ones
 
 
@@ -74,13 +75,14 @@ def lint(build_name, env, files=()):
                needs=[f"build: {build_name}"])
 
 
-def unit_tests(name, wanted=None, env=None):
+def unit_tests(name, wanted=None, env=None, limit_s=Step.limit_s):
     """One step for each test that meson knows in a finished build."""
     folder = os.path.join(ROOT, BUILDS[name][0])
     with open(os.path.join(folder, "meson-info", "intro-tests.json"), encoding="utf-8") as text:
         tests = json.load(text)
     label = "unit" if name == "check" else f"unit {name}"
-    return [Step(f"{label}: {test['name']}", ["env", "-C", folder, *test["cmd"]], env=env or {}, output="cmocka")
+    return [Step(f"{label}: {test['name']}", ["env", "-C", folder, *test["cmd"]], env=env or {}, output="cmocka",
+                 limit_s=limit_s)
             for test in tests if wanted is None or test["name"] in wanted]
 
 
@@ -165,7 +167,8 @@ def all_steps(full):
         setup(),
         build("release", needs=()),
         Step("build: simulators", ["ninja", "-C", "build", *SIMULATORS], ("build: release",), background=True),
-        build("asan", ["meson-test-prereq", "src/cli/eider", "fuzzers"], then=lambda: unit_tests("asan", env=sample)),
+        build("asan", ["meson-test-prereq", "src/cli/eider", "fuzzers"],
+              then=lambda: unit_tests("asan", env=sample, limit_s=FULL_LIMIT_S if full else Step.limit_s)),
         build("tsan", [f"tests/unit/test_{name}" for name in THREADED], then=lambda: unit_tests("tsan", THREADED)),
         Step("lint: purity", [PYTHON, "tools/check_purity.py", "build"], ("build: release",), background=True),
         *lint("asan", sample), *simulations(full), *fuzzers(full), *oracle(full), *fault_rounds(full),
@@ -177,8 +180,8 @@ def all_steps(full):
     if full:
         found += [build("fuzz", ["fuzzers"]), *packages(),
                   *releases()]
-        for step in found:  # Without sampling, several steps compute for ten minutes.
-            step.limit_s = 3600
+        for step in found:
+            step.limit_s = FULL_LIMIT_S
     return found
 
 
