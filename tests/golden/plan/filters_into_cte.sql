@@ -1,0 +1,1 @@
+WITH t AS (SELECT carrier, seat, sum(paid) AS paid FROM bookings GROUP BY carrier, seat) SELECT a.carrier, a.paid / b.paid FROM t a JOIN t b ON a.carrier = b.carrier WHERE a.seat = 1 AND b.seat = 2 AND b.paid > 0
