@@ -247,9 +247,17 @@ def catalog(m: Masters) -> None:
     count = m.count(24_000)
     with m.measure(f"Consul: register {count:,} instances with checks"):
         m.load("consul", "PUT", "/v1/agent/service/register", count,
-               lambda n: {"Name": "web", "ID": f"web-{n}", "Check": {"TTL": "1h"}})
-    with m.measure("Consul: the health of all instances"):
-        assert m.ask("consul", "GET", "/v1/health/service/web").count(b'"Checks"') == count
+               lambda n: {"Name": "web", "ID": f"web-{n}", "Tags": [f"tag-{n}"], "Check": {"TTL": "1h"}})
+    with m.measure("Consul: the health of all instances, for four clients"):
+        for connection in [m.send("consul", "GET", "/v1/health/service/web") for _ in range(4)]:
+            assert answer(connection).count(b'"Checks"') == count
+    with m.measure("Consul: all instances, checks and tags"):
+        for path in ("catalog/service/web", "health/state/any", "agent/checks", "catalog/services"):
+            assert m.ask("consul", "GET", "/v1/" + path).count(b'"tag-') == count
+    node = json.loads(m.ask("consul", "GET", "/v1/agent/self"))["Config"]["NodeName"]
+    with m.measure("Consul: remove their node"):
+        m.ask("consul", "PUT", "/v1/catalog/deregister", {"Node": node})
+        assert m.ask("consul", "GET", "/v1/catalog/service/web") == b"[]"
 
 
 def tree(m: Masters) -> None:

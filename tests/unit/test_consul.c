@@ -166,6 +166,66 @@ static void a_list_shows_the_state_at_its_start(void **state) {
     free(whole);
 }
 
+static void a_list_of_the_catalog_shows_the_state_at_its_start(void **state) {
+    static const char *const PATHS[] = {
+        "/v1/health/service/web", "/v1/health/checks/web",
+        "/v1/health/state/any",   "/v1/catalog/service/web",
+        "/v1/catalog/services",   "/v1/catalog/node/here",
+        "/v1/agent/checks",       "/v1/agent/health/service/name/web"};
+    for (size_t i = 0; i < EI_ARRAY_LEN(PATHS); i++) {
+        struct world w;
+        struct ei_consul_response r = {0};
+        struct ei_consul_request request = {"GET", PATHS[i], (const char *[]){NULL},
+                                            .node = "here"};
+        const struct ei_consul_state s = {&w.keys, &w.registry};
+        char line[200];
+        world_init(&w);
+        for (int n = 0; n < 3; n++) {
+            (void)snprintf(
+                line, sizeof line,
+                "PUT /v1/agent/service/register {\"Name\":\"web\",\"ID\":\"web-%d\","
+                "\"Tags\":[\"web-%d\"],\"Check\":{\"TTL\":\"9s\",\"Status\":\"passing\"}}",
+                n, n);
+            expect(&w, line, 200, "");
+        }
+        (void)snprintf(line, sizeof line, "GET %s", PATHS[i]);
+        expect(&w, line, 200, "\"web-2\"");
+        char *whole = ei_buf_steal(&w.response.body);
+        request.blocks_at = w.response.index;
+        ei_consul_serve(&s, &request, &r);
+        assert_true(r.index == 0 || r.list == NULL); /* a query that blocks collects nothing */
+        ei_consul_response_release(&r);
+        request.blocks_at = 0;
+        ei_consul_serve(&s, &request, &r);
+        assert_int_equal(ei_consul_list_step(r.list, &(struct ei_budget){.steps = 1}, &r.body), 0);
+        expect(&w, "PUT /v1/agent/check/fail/service:web-1", 200, "");
+        expect(&w, "PUT /v1/agent/service/deregister/web-2", 200, "");
+        world_release(&w);
+        assert_int_equal(ei_consul_list_step(r.list, EI_UNLIMITED, &r.body), 1);
+        assert_string_equal(r.body.data, whole);
+        ei_consul_response_release(&r);
+        free(whole);
+    }
+}
+
+/* Masters of different versions must give the keys the same revisions. */
+static void sessions_end_from_the_last_place_to_the_first(void **state) {
+    struct world w;
+    world_init(&w);
+    expect(&w,
+           "PUT /v1/agent/check/register {\"Name\":\"c\",\"TTL\":\"9s\",\"Status\":\"passing\"}",
+           200, "");
+    for (int i = 0; i < 3; i++)
+        expect(&w, "PUT /v1/session/create {\"Checks\":[\"c\"]}", 200, "");
+    expect(&w, "PUT /v1/session/destroy/" FIRST, 200, "true");
+    expect(&w, "PUT /v1/kv/second?acquire=" SECOND, 200, "true");
+    expect(&w, "PUT /v1/kv/third?acquire=00000000-0000-0000-0000-000000000003", 200, "true");
+    expect(&w, "PUT /v1/agent/check/fail/c", 200, "");
+    expect(&w, "GET /v1/session/list", 200, "[]");
+    assert_int_equal(index_of(&w, "GET /v1/kv/second") + 1, index_of(&w, "GET /v1/kv/third"));
+    world_release(&w);
+}
+
 static void a_transaction_scans_a_bounded_number_of_keys(void **state) {
     struct world w;
     struct ei_buf txn = {0};
@@ -187,6 +247,8 @@ int main(void) {
         cmocka_unit_test(a_failed_check_frees_the_lock_after_its_delay),
         cmocka_unit_test(an_index_follows_its_own_subject),
         cmocka_unit_test(a_list_shows_the_state_at_its_start),
+        cmocka_unit_test(a_list_of_the_catalog_shows_the_state_at_its_start),
+        cmocka_unit_test(sessions_end_from_the_last_place_to_the_first),
         cmocka_unit_test(a_transaction_scans_a_bounded_number_of_keys),
         cmocka_unit_test(what_is_not_supported_is_named),
         cmocka_unit_test(filters_select_instances),

@@ -1,5 +1,5 @@
 /* Reading the registry: /v1/agent, /v1/catalog and /v1/health. */
-#include "coordination/consul/internal.h"
+#include "coordination/consul/rows.h"
 
 #include "foundation/base/mem.h"
 
@@ -16,57 +16,86 @@ static void share(json_object *to, const char *name, json_object *from, const ch
     ei_consul_set(to, name, json_object_get(ei_consul_get(from, member)));
 }
 
-static void append(json_object *list, json_object *item) {
-    (void)json_object_array_add(list, item);
-}
-
-/* Takes the element. */
-static void offer(const struct ei_consul_call *c, json_object *list, json_object *element) {
-    if (ei_consul_filter(c, element))
-        append(list, element);
-    else
-        json_object_put(element);
-}
-
-json_object *ei_consul_show(const struct ei_consul_entry *entry) {
-    json_object *o = ei_consul_copy(entry->doc);
-    ei_consul_set_int(o, "CreateIndex", (int64_t)entry->created);
-    ei_consul_set_int(o, "ModifyIndex", (int64_t)entry->modified);
-    return o;
-}
-
-static json_object *show_for_catalog(const struct ei_consul_entry *service) {
-    static const char NO_PROXY[] = "{\"MeshGateway\":{},\"Expose\":{}}";
-    json_object *o = ei_consul_show(service);
-    ei_consul_set(o, "Proxy", ei_consul_parse(NO_PROXY, sizeof NO_PROXY - 1));
+static json_object *show_service(struct ei_consul_version service) {
+    json_object *o = ei_consul_show(service), *proxy = json_object_new_object();
+    ei_consul_set(proxy, "MeshGateway", json_object_new_object());
+    ei_consul_set(proxy, "Expose", json_object_new_object());
+    ei_consul_set(o, "Proxy", proxy);
     ei_consul_set(o, "Connect", json_object_new_object());
     return o;
 }
 
-static json_object *show_for_agent(const struct ei_consul_entry *service) {
-    json_object *o = ei_consul_copy(service->doc);
+static json_object *show_for_agent(json_object *service) {
+    json_object *o = ei_consul_copy(service);
     if (ei_consul_get(o, "Meta") == NULL)
         ei_consul_set(o, "Meta", json_object_new_object());
     return o;
 }
 
-static json_object *show_check(const struct ei_consul *c, const struct ei_consul_entry *check) {
-    const struct ei_consul_entry *service =
-        ei_consul_find(c, EI_CONSUL_SERVICE, check->node, ei_consul_text(check->doc, "ServiceID"));
+/* `service` is NULL for a check of the node itself. */
+static json_object *show_check(struct ei_consul_version check, json_object *node,
+                               json_object *service) {
     json_object *o = ei_consul_show(check);
     json_object_object_del(o, "Probe"); /* its headers may hold secrets */
-    ei_consul_set_text(o, "Node", check->node);
-    ei_consul_set_text(o, "ServiceName", service ? ei_consul_text(service->doc, "Service") : "");
+    share(o, "Node", node, "Node");
+    ei_consul_set_text(o, "ServiceName", ei_consul_text(service, "Service"));
     if (service != NULL)
-        share(o, "ServiceTags", service->doc, "Tags");
+        share(o, "ServiceTags", service, "Tags");
     else
         ei_consul_set(o, "ServiceTags", json_object_new_array());
     ei_consul_set(o, "Definition", json_object_new_object());
     return o;
 }
 
+/* ---- rows ---- */
+
+static json_object *node_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    return ei_consul_show(row->entry);
+}
+
+static json_object *service_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    return show_service(row->entry);
+}
+
+static json_object *agent_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    return show_for_agent(row->entry.doc);
+}
+
+static json_object *check_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    return show_check(row->entry, row->node.doc, row->service.doc);
+}
+
 static const struct ei_consul_entry *node_of(const struct ei_consul_call *c, const char *name) {
     return ei_consul_find(c->state->registry, EI_CONSUL_NODE, "", name);
+}
+
+static struct ei_consul_rows *begin(const struct ei_consul_call *c, ei_consul_show_row show) {
+    return ei_consul_rows_begin(c, show, ei_consul_query(c->request, "filter"));
+}
+
+static struct ei_consul_row row_of(const struct ei_consul_call *c,
+                                   const struct ei_consul_entry *entry) {
+    struct ei_consul_row row = {ei_consul_version_of(entry)};
+    if (entry->kind != EI_CONSUL_NODE)
+        row.node = ei_consul_version_of(node_of(c, entry->node));
+    if (entry->kind == EI_CONSUL_CHECK)
+        row.service =
+            ei_consul_version_of(ei_consul_find(c->state->registry, EI_CONSUL_SERVICE, entry->node,
+                                                ei_consul_text(entry->doc, "ServiceID")));
+    return row;
+}
+
+/* Instances come node by node, and share the checks of their node. */
+static void add_with_checks(const struct ei_consul_call *c, struct ei_consul_rows *rows,
+                            const struct ei_consul_entry *service, struct ei_consul_row *last) {
+    const struct ei_consul *registry = c->state->registry;
+    struct ei_consul_row row = row_of(c, service);
+    row.node_checks = row.node.created == last->node.created
+                          ? last->node_checks
+                          : ei_consul_rows_add_checks(rows, registry, service->node, "");
+    row.own_checks = ei_consul_rows_add_checks(rows, registry, service->node, service->id);
+    ei_consul_rows_add(rows, row);
+    *last = row;
 }
 
 /* ?tag=T and ?node-meta=KEY:VALUE, each any number of times. `service` may be NULL. */
@@ -114,48 +143,50 @@ void ei_consul_agent_self(const struct ei_consul_call *c) {
     ei_consul_answer(c->out, self);
 }
 
+static json_object *member_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    return show_member(ei_consul_text(row->entry.doc, "Node"),
+                       ei_consul_text(row->entry.doc, "Address"));
+}
+
 void ei_consul_agent_members(const struct ei_consul_call *c) {
+    struct ei_consul_rows *rows = ei_consul_rows_begin(c, member_row, NULL);
     struct ei_consul_entry **nodes = ei_consul_sorted(c->state->registry, EI_CONSUL_NODE);
-    json_object *list = json_object_new_array();
-    for (struct ei_consul_entry **at = nodes; *at != NULL; at++)
+    for (struct ei_consul_entry **at = nodes; rows != NULL && *at != NULL; at++)
         if (ei_consul_find(c->state->registry, EI_CONSUL_CHECK, (*at)->id, EI_CONSUL_NODE_CHECK))
-            append(list, show_member((*at)->id, ei_consul_text((*at)->doc, "Address")));
+            ei_consul_rows_add(rows, row_of(c, *at));
     free(nodes);
-    ei_consul_answer(c->out, list);
 }
 
 /* By id. An agent does not list what the cluster has registered on its node. */
-static json_object *entries_of_node(const struct ei_consul_call *c, enum ei_consul_kind kind,
-                                    const char *node, bool of_agent) {
+static struct ei_consul_rows *list_node(const struct ei_consul_call *c, enum ei_consul_kind kind,
+                                        const char *node, bool of_agent) {
+    struct ei_consul_rows *rows = begin(c, kind == EI_CONSUL_CHECK ? check_row
+                                           : of_agent              ? agent_row
+                                                                   : service_row);
+    if (rows == NULL)
+        return NULL;
+    rows->shape = EI_CONSUL_BY_ID;
     struct ei_consul_entry **all = ei_consul_sorted(c->state->registry, kind);
-    json_object *map = json_object_new_object();
-    for (struct ei_consul_entry **at = all; *at != NULL; at++) {
-        if (strcmp((*at)->node, node) != 0 || (of_agent && (*at)->user[0] == '\0'))
-            continue;
-        json_object *o = kind == EI_CONSUL_CHECK ? show_check(c->state->registry, *at)
-                         : of_agent              ? show_for_agent(*at)
-                                                 : show_for_catalog(*at);
-        if (ei_consul_filter(c, o))
-            ei_consul_set(map, (*at)->id, json_object_get(o));
-        json_object_put(o);
-    }
+    for (struct ei_consul_entry **at = all; *at != NULL; at++)
+        if (strcmp((*at)->node, node) == 0 && (!of_agent || (*at)->user[0] != '\0'))
+            ei_consul_rows_add(rows, row_of(c, *at));
     free(all);
-    return map;
+    return rows;
 }
 
 void ei_consul_agent_services(const struct ei_consul_call *c) {
-    ei_consul_answer(c->out, entries_of_node(c, EI_CONSUL_SERVICE, c->request->node, true));
+    (void)list_node(c, EI_CONSUL_SERVICE, c->request->node, true);
 }
 
 void ei_consul_agent_checks(const struct ei_consul_call *c) {
-    ei_consul_answer(c->out, entries_of_node(c, EI_CONSUL_CHECK, c->request->node, true));
+    (void)list_node(c, EI_CONSUL_CHECK, c->request->node, true);
 }
 
 void ei_consul_agent_service(const struct ei_consul_call *c) {
     const struct ei_consul_entry *service =
         ei_consul_find(c->state->registry, EI_CONSUL_SERVICE, c->request->node, c->rest);
     if (service != NULL)
-        ei_consul_answer(c->out, show_for_agent(service));
+        ei_consul_answer(c->out, show_for_agent(service->doc));
     else
         (void)ei_consul_fail(c->out, 404, "unknown service ID: %.200s", c->rest);
 }
@@ -163,30 +194,35 @@ void ei_consul_agent_service(const struct ei_consul_call *c) {
 /* ---- the catalog ---- */
 
 void ei_consul_catalog_nodes(const struct ei_consul_call *c) {
+    ei_consul_depend(c, NODES, NULL);
+    struct ei_consul_rows *rows = begin(c, node_row);
+    if (rows == NULL)
+        return;
     struct ei_consul_entry **nodes = ei_consul_sorted(c->state->registry, EI_CONSUL_NODE);
-    json_object *list = json_object_new_array();
     for (struct ei_consul_entry **at = nodes; *at != NULL; at++)
         if (is_selected(c, (*at)->id, NULL))
-            offer(c, list, ei_consul_show(*at));
+            ei_consul_rows_add(rows, row_of(c, *at));
     free(nodes);
-    ei_consul_depend(c, NODES, NULL);
-    ei_consul_answer(c->out, list);
 }
 
 void ei_consul_catalog_node(const struct ei_consul_call *c) {
     const struct ei_consul_entry *node = node_of(c, c->rest);
-    json_object *o = node != NULL ? json_object_new_object() : NULL;
-    if (node != NULL) {
-        ei_consul_set(o, "Node", ei_consul_show(node));
-        ei_consul_set(o, "Services", entries_of_node(c, EI_CONSUL_SERVICE, c->rest, false));
-    }
     ei_consul_depend(c, NODES | SERVICES, NULL);
-    ei_consul_answer(c->out, o);
+    if (node == NULL) {
+        ei_consul_answer(c->out, NULL);
+        return;
+    }
+    struct ei_consul_rows *rows = list_node(c, EI_CONSUL_SERVICE, c->rest, false);
+    if (rows == NULL)
+        return;
+    json_object *shown = ei_consul_show(ei_consul_version_of(node));
+    ei_buf_printf(&rows->before, "{\"Node\":%s,\"Services\":", ei_consul_print(shown));
+    rows->after = "}";
+    json_object_put(shown);
 }
 
-static json_object *show_instance(const struct ei_consul_entry *node,
-                                  const struct ei_consul_entry *service) {
-    json_object *o = ei_consul_copy(node->doc), *shown = show_for_catalog(service);
+static json_object *instance_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    json_object *o = ei_consul_copy(row->node.doc), *shown = show_service(row->entry);
     if (ei_consul_get(shown, "Meta") == NULL)
         ei_consul_set(shown, "Meta", json_object_new_object());
     share(o, "NodeMeta", o, "Meta");
@@ -203,88 +239,49 @@ static json_object *show_instance(const struct ei_consul_entry *node,
     return o;
 }
 
-static bool passes_filter(const struct ei_consul_call *c, const struct ei_consul_entry *service) {
-    if (ei_consul_query(c->request, "filter") == NULL)
-        return true;
-    json_object *instance = show_instance(node_of(c, service->node), service);
-    bool passes = ei_consul_filter(c, instance);
-    json_object_put(instance);
-    return passes;
-}
-
 void ei_consul_catalog_services(const struct ei_consul_call *c) {
-    struct ei_consul_entry **all = ei_consul_sorted(c->state->registry, EI_CONSUL_SERVICE);
-    json_object *names = json_object_new_object();
-    for (struct ei_consul_entry **at = all; *at != NULL; at++) {
-        const char *name = ei_consul_text((*at)->doc, "Service");
-        json_object *own = ei_consul_get((*at)->doc, "Tags");
-        json_object *tags = json_object_object_get(names, name);
-        if (!is_selected(c, (*at)->node, NULL) || !passes_filter(c, *at))
-            continue;
-        if (tags == NULL)
-            ei_consul_set(names, name, tags = json_object_new_array());
-        for (size_t i = 0; i < ei_consul_length(own); i++)
-            if (!ei_consul_lists(tags, json_object_get_string(json_object_array_get_idx(own, i))))
-                append(tags, json_object_get(json_object_array_get_idx(own, i)));
-    }
-    free(all);
     ei_consul_depend(c, SERVICES, NULL);
-    ei_consul_answer(c->out, names);
+    struct ei_consul_rows *rows = begin(c, instance_row);
+    if (rows == NULL)
+        return;
+    rows->shape = EI_CONSUL_TAGS;
+    struct ei_consul_entry **all = ei_consul_sorted(c->state->registry, EI_CONSUL_SERVICE);
+    for (struct ei_consul_entry **at = all; *at != NULL; at++)
+        if (is_selected(c, (*at)->node, NULL))
+            ei_consul_rows_add(rows, row_of(c, *at));
+    free(all);
 }
 
 void ei_consul_catalog_service(const struct ei_consul_call *c) {
+    ei_consul_depend(c, 0, c->rest);
+    struct ei_consul_rows *rows = begin(c, instance_row);
+    if (rows == NULL)
+        return;
     struct ei_consul_entry **all = ei_consul_instances(c->state->registry, c->rest);
-    json_object *list = json_object_new_array();
     for (struct ei_consul_entry **at = all; *at != NULL; at++)
         if (is_selected(c, (*at)->node, *at))
-            offer(c, list, show_instance(node_of(c, (*at)->node), *at));
+            ei_consul_rows_add(rows, row_of(c, *at));
     free(all);
-    ei_consul_depend(c, 0, c->rest);
-    ei_consul_answer(c->out, list);
 }
 
 /* ---- health ---- */
 
+static bool is_agent_check(json_object *check) {
+    return strcmp(ei_consul_text(check, "CheckID"), EI_CONSUL_NODE_CHECK) == 0;
+}
+
 /* Those of its node, and its own. */
-static json_object *checks_of(const struct ei_consul *c, const struct ei_consul_entry *service) {
+static json_object *checks_of(const struct ei_consul_rows *r, const struct ei_consul_row *row,
+                              bool with_agent) {
     json_object *list = json_object_new_array();
     for (int own = 0; own < 2; own++) {
-        struct ei_consul_entry **checks =
-            ei_consul_checks(c, service->node, own ? service->id : "");
-        for (struct ei_consul_entry **at = checks; *at != NULL; at++)
-            append(list, show_check(c, *at));
-        free(checks);
+        struct ei_consul_span span = own ? row->own_checks : row->node_checks;
+        for (size_t i = span.begin; i < span.end; i++)
+            if (with_agent || !is_agent_check(r->checks[i].doc))
+                (void)json_object_array_add(
+                    list, show_check(r->checks[i], row->node.doc, own ? row->entry.doc : NULL));
     }
     return list;
-}
-
-static bool has_status(json_object *checks, const char *status) {
-    for (size_t i = 0; i < ei_consul_length(checks); i++)
-        if (strcmp(ei_consul_text(json_object_array_get_idx(checks, i), "Status"), status) == 0)
-            return true;
-    return false;
-}
-
-void ei_consul_health_service(const struct ei_consul_call *c) {
-    const char *passing = ei_consul_query(c->request, "passing");
-    bool only_passing = passing != NULL && strchr("0fF", passing[0] ? passing[0] : '1') == NULL;
-    struct ei_consul_entry **all = ei_consul_instances(c->state->registry, c->rest);
-    json_object *list = json_object_new_array();
-    for (size_t i = 0; all[i] != NULL; i++) {
-        const struct ei_consul *registry = c->state->registry;
-        if (!is_selected(c, all[i]->node, all[i]) ||
-            (only_passing && (ei_consul_has_check(registry, all[i], "critical") ||
-                              ei_consul_has_check(registry, all[i], "warning"))))
-            continue;
-        json_object *instance = json_object_new_object();
-        ei_consul_set(instance, "Node", ei_consul_show(node_of(c, all[i]->node)));
-        ei_consul_set(instance, "Service", show_for_catalog(all[i]));
-        ei_consul_set(instance, "Checks", checks_of(registry, all[i]));
-        offer(c, list, instance);
-    }
-    free(all);
-    ei_consul_depend(c, 0, c->rest);
-    ei_consul_answer(c->out, list);
 }
 
 /* From the best to the worst, with the response's status for each. */
@@ -293,12 +290,53 @@ static const struct {
     int status;
 } STATES[] = {{"passing", 200}, {"warning", 429}, {"critical", 503}, {"maintenance", 503}};
 
-static size_t worst_state(json_object *checks) {
-    for (size_t i = 0; i < ei_consul_length(checks); i++)
-        if (strcmp(ei_consul_text(json_object_array_get_idx(checks, i), "Type"), "maintenance") ==
-            0)
-            return EI_ARRAY_LEN(STATES) - 1;
-    return has_status(checks, "critical") ? 2 : has_status(checks, "warning");
+static size_t worst_state(const struct ei_consul_rows *r, struct ei_consul_span checks) {
+    size_t worst = 0;
+    for (size_t i = checks.begin; i < checks.end; i++) {
+        json_object *check = r->checks[i].doc;
+        const char *status = ei_consul_text(check, "Status");
+        size_t state = strcmp(ei_consul_text(check, "Type"), "maintenance") == 0 ? 3
+                       : strcmp(status, "critical") == 0                         ? 2
+                                                         : strcmp(status, "warning") == 0;
+        worst = is_agent_check(check) ? worst : EI_MAX(worst, state);
+    }
+    return worst;
+}
+
+static json_object *health_row(const struct ei_consul_rows *r, const struct ei_consul_row *row) {
+    json_object *o = json_object_new_object();
+    ei_consul_set(o, "Node", ei_consul_show(row->node));
+    ei_consul_set(o, "Service", show_service(row->entry));
+    ei_consul_set(o, "Checks", checks_of(r, row, true));
+    return o;
+}
+
+void ei_consul_health_service(const struct ei_consul_call *c) {
+    const struct ei_consul *registry = c->state->registry;
+    const char *passing = ei_consul_query(c->request, "passing");
+    bool only_passing = passing != NULL && strchr("0fF", passing[0] ? passing[0] : '1') == NULL;
+    ei_consul_depend(c, 0, c->rest);
+    struct ei_consul_rows *rows = begin(c, health_row);
+    if (rows == NULL)
+        return;
+    struct ei_consul_entry **all = ei_consul_instances(registry, c->rest);
+    struct ei_consul_row last = {0};
+    for (struct ei_consul_entry **at = all; *at != NULL; at++)
+        if (is_selected(c, (*at)->node, *at) &&
+            !(only_passing && (ei_consul_has_check(registry, *at, "critical") ||
+                               ei_consul_has_check(registry, *at, "warning"))))
+            add_with_checks(c, rows, *at, &last);
+    free(all);
+}
+
+static json_object *agent_health_row(const struct ei_consul_rows *r,
+                                     const struct ei_consul_row *row) {
+    size_t of_node = worst_state(r, row->node_checks), own = worst_state(r, row->own_checks);
+    json_object *o = json_object_new_object();
+    ei_consul_set_text(o, "AggregatedStatus", STATES[EI_MAX(of_node, own)].name);
+    ei_consul_set(o, "Service", show_for_agent(row->entry.doc));
+    ei_consul_set(o, "Checks", checks_of(r, row, false));
+    return o;
 }
 
 /* The agent's instances by id or by name, for load balancers that look only at the status. */
@@ -311,81 +349,65 @@ void ei_consul_agent_health(const struct ei_consul_call *c) {
     const struct ei_consul *registry = c->state->registry;
     const struct ei_consul_entry *one =
         ei_consul_find(registry, EI_CONSUL_SERVICE, c->request->node, c->rest);
-    struct ei_consul_entry **all = ei_consul_instances(
-                               registry, by_id && one != NULL ? ei_consul_text(one->doc, "Service")
-                                                              : c->rest),
-                           **to = all;
-    for (struct ei_consul_entry **at = all; *at != NULL; at++)
-        if (strcmp((*at)->node, c->request->node) == 0 &&
-            (!by_id || strcmp((*at)->id, c->rest) == 0))
-            *to++ = *at;
-    *to = NULL;
-    json_object *list = json_object_new_array();
-    size_t worst = 0;
-    for (size_t i = 0; all[i] != NULL; i++) {
-        json_object *checks = checks_of(registry, all[i]), *o = json_object_new_object();
-        for (size_t n = ei_consul_length(checks); n-- > 0;)
-            if (strcmp(ei_consul_text(json_object_array_get_idx(checks, n), "CheckID"),
-                       EI_CONSUL_NODE_CHECK) == 0)
-                (void)json_object_array_del_idx(checks, n, 1);
-        worst = EI_MAX(worst, worst_state(checks));
-        ei_consul_set_text(o, "AggregatedStatus", STATES[worst_state(checks)].name);
-        ei_consul_set(o, "Service", show_for_agent(all[i]));
-        ei_consul_set(o, "Checks", checks);
-        append(list, o);
-    }
-    if (all[0] == NULL && as_text)
+    struct ei_consul_rows *rows = ei_consul_rows_begin(c, agent_health_row, NULL);
+    struct ei_consul_row last = {0};
+    EI_ASSERT(rows != NULL); /* it has no index to wait for */
+    if (by_id && one != NULL)
+        add_with_checks(c, rows, one, &last);
+    struct ei_consul_entry **all = by_id ? NULL : ei_consul_instances(registry, c->rest);
+    for (struct ei_consul_entry **at = all; !by_id && *at != NULL; at++)
+        if (strcmp((*at)->node, c->request->node) == 0)
+            add_with_checks(c, rows, *at, &last);
+    free(all);
+    bool found = last.entry.doc != NULL;
+    size_t worst = worst_state(rows, (struct ei_consul_span){0, last.own_checks.end});
+    if (!found && as_text)
         (void)ei_consul_fail(c->out, 404,
                              by_id ? "ServiceId %.200s not found" : "ServiceName %.200s Not Found",
                              c->rest);
-    else if (all[0] == NULL && by_id)
-        ei_consul_answer(c->out, ei_consul_parse(UNKNOWN, sizeof UNKNOWN - 1));
     else if (as_text)
         (void)ei_consul_fail(c->out, 200, "%s", STATES[worst].name);
-    else
-        ei_consul_answer(c->out,
-                         json_object_get(by_id ? json_object_array_get_idx(list, 0) : list));
-    c->out->status = all[0] != NULL ? STATES[worst].status : 404;
-    json_object_put(list);
-    free(all);
+    else if (by_id)
+        ei_consul_answer(c->out, found ? agent_health_row(rows, &last)
+                                       : ei_consul_parse(UNKNOWN, sizeof UNKNOWN - 1));
+    c->out->status = found ? STATES[worst].status : 404;
 }
 
-/* Those whose `member` is the rest of the path; NULL: all. */
-static void answer_checks(const struct ei_consul_call *c, const char *member) {
+/* Those of a node, or with a status; NULL: any. */
+static void list_checks(const struct ei_consul_call *c, const char *node, const char *status) {
+    ei_consul_depend(c, CHECKS | SERVICES, NULL);
+    struct ei_consul_rows *rows = begin(c, check_row);
+    if (rows == NULL)
+        return;
     struct ei_consul_entry **all = ei_consul_sorted(c->state->registry, EI_CONSUL_CHECK);
-    json_object *list = json_object_new_array();
-    for (struct ei_consul_entry **at = all; *at != NULL; at++) {
-        json_object *check = show_check(c->state->registry, *at);
-        if ((member == NULL || strcasecmp(ei_consul_text(check, member), c->rest) == 0) &&
+    for (struct ei_consul_entry **at = all; *at != NULL; at++)
+        if ((node == NULL || strcasecmp((*at)->node, node) == 0) &&
+            (status == NULL || strcasecmp(ei_consul_text((*at)->doc, "Status"), status) == 0) &&
             is_selected(c, (*at)->node, NULL))
-            offer(c, list, json_object_get(check));
-        json_object_put(check);
-    }
+            ei_consul_rows_add(rows, row_of(c, *at));
     free(all);
-    ei_consul_answer(c->out, list);
 }
 
 void ei_consul_health_checks(const struct ei_consul_call *c) {
     const struct ei_consul *registry = c->state->registry;
+    ei_consul_depend(c, 0, c->rest);
+    struct ei_consul_rows *rows = begin(c, check_row);
+    if (rows == NULL)
+        return;
     struct ei_consul_entry **all = ei_consul_instances(registry, c->rest);
-    json_object *list = json_object_new_array();
     for (struct ei_consul_entry **at = all; *at != NULL; at++) {
         struct ei_consul_entry **checks = ei_consul_checks(registry, (*at)->node, (*at)->id);
         for (size_t i = 0; checks[i] != NULL && is_selected(c, (*at)->node, NULL); i++)
-            offer(c, list, show_check(registry, checks[i]));
+            ei_consul_rows_add(rows, row_of(c, checks[i]));
         free(checks);
     }
     free(all);
-    ei_consul_depend(c, 0, c->rest);
-    ei_consul_answer(c->out, list);
 }
 
 void ei_consul_health_node(const struct ei_consul_call *c) {
-    ei_consul_depend(c, CHECKS | SERVICES, NULL);
-    answer_checks(c, "Node");
+    list_checks(c, c->rest, NULL);
 }
 
 void ei_consul_health_state(const struct ei_consul_call *c) {
-    ei_consul_depend(c, CHECKS | SERVICES, NULL);
-    answer_checks(c, strcmp(c->rest, "any") == 0 ? NULL : "Status");
+    list_checks(c, NULL, strcmp(c->rest, "any") == 0 ? NULL : c->rest);
 }

@@ -33,6 +33,7 @@ struct ei_consul_request {
     uint64_t random[2];
     bool (*may)(void *data, const struct ei_mvcc_range *range, bool write); /* or NULL */
     void *data;
+    uint64_t blocks_at; /* a read whose index is not above this gets no response yet */
 };
 const char *ei_consul_query(const struct ei_consul_request *r, const char *name); /* or NULL */
 
@@ -41,7 +42,7 @@ struct ei_consul_response { /* zeroed: empty */
     const char *type;
     struct ei_buf body;
     uint64_t index;              /* of a read that can block: X-Consul-Index; else 0 */
-    struct ei_consul_list *list; /* of many keys: ei_consul_list_step writes the body */
+    struct ei_consul_list *list; /* of many keys or entries: ei_consul_list_step writes the body */
     /* What a read depends on: these keys, or if `topic` is set that index of the registry. */
     struct ei_mvcc_range keys;
     struct ei_buf keys_end;
@@ -55,6 +56,10 @@ struct ei_consul_response { /* zeroed: empty */
     int64_t scanned; /* keys in its trees */
 };
 void ei_consul_response_release(struct ei_consul_response *r);
+static inline bool ei_consul_blocks(const struct ei_consul_request *request,
+                                    const struct ei_consul_response *r) {
+    return r->index != 0 && r->index <= request->blocks_at;
+}
 uint64_t ei_consul_topic_index(const struct ei_consul *c, const struct ei_consul_topic *topic);
 
 void ei_consul_serve(const struct ei_consul_state *s, const struct ei_consul_request *request,
@@ -63,7 +68,8 @@ void ei_consul_apply(const struct ei_consul_state *s, const void *command, size_
                      struct ei_consul_response *out);
 
 /* Appends to the body of a list, which borrows from its request and response. The state may change
- * after the first call, and the list will not show it. 1: done; 0: more; -1: its revision is lost.
+ * after the first call, and the list will not show it. 1: done; 0: more; -1: its revision is lost,
+ * or its filter does not fit an element.
  */
 int ei_consul_list_step(struct ei_consul_list *l, struct ei_budget *budget, struct ei_buf *out);
 

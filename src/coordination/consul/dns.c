@@ -112,7 +112,7 @@ static bool resolve_service(const struct ei_consul *c, const struct ei_dns_query
     bool found = false;
     while (all[count] != NULL)
         count++;
-    for (size_t n = 0; n < count; n++) {
+    for (size_t n = 0; n < count && !ei_dns_is_truncated(reply); n++) {
         const struct ei_consul_entry *service = all[(random % count + n) % count];
         if (!has_tag(service, tag) || ei_consul_has_check(c, service, "critical"))
             continue;

@@ -163,8 +163,8 @@ static bool expression(struct filter *f) {
     return any;
 }
 
-bool ei_consul_filter(const struct ei_consul_call *c, json_object *element) {
-    struct filter f = {ei_consul_query(c->request, "filter"), element, NULL};
+bool ei_consul_filter(const char *filter, json_object *element, const char **problem) {
+    struct filter f = {filter, element, NULL};
     if (f.at == NULL || f.at[0] == '\0')
         return true;
     if (strlen(f.at) > EI_CONSUL_FILTER_MAX)
@@ -173,6 +173,6 @@ bool ei_consul_filter(const struct ei_consul_call *c, json_object *element) {
     if (*f.at != '\0')
         (void)fail(&f, "\"and\" or \"or\" is missing");
     if (f.problem != NULL)
-        *c->filter_problem = f.problem;
+        *problem = f.problem;
     return result;
 }

@@ -15,7 +15,13 @@ struct ei_consul_call {
     const struct ei_consul_request *request;
     const char *rest; /* of the path, after the route's part */
     struct ei_consul_response *out;
-    const char **filter_problem; /* once set, it takes the place of the response */
+};
+
+struct ei_consul_list {
+    int (*step)(struct ei_consul_list *l, struct ei_budget *budget, struct ei_buf *out);
+    void (*destroy)(struct ei_consul_list *l);
+    /* What the first elements show to be wrong with its filter, or NULL. May be NULL itself. */
+    const char *(*filter_problem)(const struct ei_consul_list *l);
 };
 
 struct ei_consul_change { /* a command that is being applied */
@@ -35,12 +41,12 @@ void ei_consul_depend(const struct ei_consul_call *c, unsigned kinds, const char
 json_object *ei_consul_body(const struct ei_consul_call *c); /* NULL after a failure */
 void ei_consul_submit(const struct ei_consul_call *c, enum ei_consul_op op, json_object *arguments);
 
-/* filter.c: does an element of the response pass the request's filter, if it has one? */
-bool ei_consul_filter(const struct ei_consul_call *c, json_object *element);
+/* filter.c: does an element of the response pass the filter, which may be NULL? Sets *problem if
+ * the filter is not valid; without an element, only its syntax is checked. */
+bool ei_consul_filter(const char *filter, json_object *element, const char **problem);
 
 /* kv.c */
 void ei_consul_kv_get(const struct ei_consul_call *c);
-void ei_consul_list_destroy(struct ei_consul_list *l);
 void ei_consul_kv_write(const struct ei_consul_call *c);
 void ei_consul_txn(const struct ei_consul_call *c);
 void ei_consul_kv_apply(const struct ei_consul_change *change, struct ei_pb command, bool is_txn);
@@ -73,7 +79,6 @@ void ei_consul_catalog_register(const struct ei_consul_call *c);
 void ei_consul_catalog_deregister(const struct ei_consul_call *c);
 
 /* catalog.c */
-json_object *ei_consul_show(const struct ei_consul_entry *entry); /* with its indexes */
 void ei_consul_agent_self(const struct ei_consul_call *c);
 void ei_consul_agent_members(const struct ei_consul_call *c);
 void ei_consul_agent_services(const struct ei_consul_call *c);

@@ -76,7 +76,8 @@ static struct ei_bytes listed_name(struct ei_bytes key, size_t prefix, const cha
     return at != NULL ? (struct ei_bytes){key.data, (size_t)(at - key.data) + len} : key;
 }
 
-struct ei_consul_list {
+struct key_list {
+    struct ei_consul_list list; /* must be first */
     struct ei_mvcc_pin pin;
     struct ei_mvcc_cursor cursor;
     const struct ei_consul *registry; /* until the first pause, and then: */
@@ -86,7 +87,7 @@ struct ei_consul_list {
     struct ei_bytes last;
 };
 
-static void remember_holders(struct ei_consul_list *l) {
+static void remember_holders(struct key_list *l) {
     for (size_t i = 0; !l->names && i < l->pin.store->sessions.count; i++) {
         const struct ei_mvcc_lease *session = l->pin.store->sessions.entries[i].value;
         const struct ei_mvcc_key *held = LIST_FIRST(&session->keys);
@@ -97,7 +98,8 @@ static void remember_holders(struct ei_consul_list *l) {
     l->registry = NULL;
 }
 
-int ei_consul_list_step(struct ei_consul_list *l, struct ei_budget *budget, struct ei_buf *out) {
+static int write_keys(struct ei_consul_list *list, struct ei_budget *budget, struct ei_buf *out) {
+    struct key_list *l = (struct key_list *)(void *)list;
     if (l->pin.store == NULL)
         return -1;
     for (const struct ei_mvcc_version *v;
@@ -123,9 +125,8 @@ int ei_consul_list_step(struct ei_consul_list *l, struct ei_budget *budget, stru
     return l->cursor.done;
 }
 
-void ei_consul_list_destroy(struct ei_consul_list *l) {
-    if (l == NULL)
-        return;
+static void destroy_keys(struct ei_consul_list *list) {
+    struct key_list *l = (struct key_list *)(void *)list;
     for (size_t i = 0; i < l->holders.count; i++)
         free(l->holders.entries[i].value);
     ei_map_release(&l->holders);
@@ -161,13 +162,15 @@ void ei_consul_kv_get(const struct ei_consul_call *c) {
         put_entry(holder_of(c->state->registry, one), one, true, &out->body);
         ei_buf_putc(&out->body, ']');
     } else if (out->status == 200) {
-        out->list = ei_malloc(sizeof *out->list);
-        *out->list = (struct ei_consul_list){
-            .cursor = {out->keys, s->revision},
-            .registry = c->state->registry,
-            .names = names,
-            .separator = names ? ei_consul_query(c->request, "separator") : NULL};
-        ei_mvcc_pin(s, &out->list->pin, s->revision);
+        struct key_list *l = ei_malloc(sizeof *l);
+        *l =
+            (struct key_list){.list = {write_keys, destroy_keys},
+                              .cursor = {out->keys, s->revision},
+                              .registry = c->state->registry,
+                              .names = names,
+                              .separator = names ? ei_consul_query(c->request, "separator") : NULL};
+        ei_mvcc_pin(s, &l->pin, s->revision);
+        out->list = &l->list;
     }
 }
 

@@ -35,25 +35,56 @@ static const struct ei_map *group(const struct ei_consul *c, enum ei_consul_kind
     return members != NULL ? members : &EMPTY;
 }
 
-/* The keys of the two kinds differ, because a check always has a node. */
-static void set_membership(struct ei_consul *c, struct ei_consul_entry *entry, bool member) {
-    if (entry->doc == NULL || (entry->kind != EI_CONSUL_SERVICE && entry->kind != EI_CONSUL_CHECK))
-        return;
-    char *key = entry->kind == EI_CONSUL_SERVICE
-                    ? key_of(EI_CONSUL_NAME, "", ei_consul_text(entry->doc, "Service"))
-                    : key_of(EI_CONSUL_CHECK, entry->node, ei_consul_text(entry->doc, "ServiceID"));
-    struct ei_map *members = ei_map_get(&c->groups, key);
+/* Takes the key. */
+static void set_member(struct ei_map *groups, char *key, struct ei_consul_entry *entry,
+                       bool member) {
+    struct ei_map *members = ei_map_get(groups, key);
     if (members == NULL)
-        (void)ei_map_put(&c->groups, key, members = ei_calloc(1, sizeof *members));
+        (void)ei_map_put(groups, key, members = ei_calloc(1, sizeof *members));
     if (member)
         (void)ei_map_put_u64(members, entry->created, entry);
     else
         (void)ei_map_remove_u64(members, entry->created);
     if (members->count == 0) {
         ei_map_release(members);
-        free(ei_map_remove(&c->groups, key));
+        free(ei_map_remove(groups, key));
     }
     free(key);
+}
+
+static char *dependents_key(const char *node, const char *check) {
+    return check != NULL ? key_of(EI_CONSUL_CHECK, node, check) : ei_asprintf(" %s", node);
+}
+
+static void set_dependent(struct ei_consul *c, struct ei_consul_entry *session, bool member) {
+    const char *node = ei_consul_text(session->doc, "Node");
+    json_object *checks = ei_consul_get(session->doc, "NodeChecks");
+    set_member(&c->dependents, dependents_key(node, NULL), session, member);
+    for (size_t i = 0; i < ei_consul_length(checks); i++) {
+        const char *check = json_object_get_string(json_object_array_get_idx(checks, i));
+        set_member(&c->dependents, dependents_key(node, check), session, member);
+    }
+}
+
+/* The keys of services and checks differ, because a check always has a node. */
+static void set_membership(struct ei_consul *c, struct ei_consul_entry *entry, bool member) {
+    if (entry->doc == NULL)
+        return;
+    if (entry->kind == EI_CONSUL_SERVICE)
+        set_member(&c->groups, key_of(EI_CONSUL_NAME, "", ei_consul_text(entry->doc, "Service")),
+                   entry, member);
+    else if (entry->kind == EI_CONSUL_CHECK)
+        set_member(&c->groups,
+                   key_of(EI_CONSUL_CHECK, entry->node, ei_consul_text(entry->doc, "ServiceID")),
+                   entry, member);
+    else if (entry->kind == EI_CONSUL_SESSION)
+        set_dependent(c, entry, member);
+}
+
+static int by_place_descending(const void *x, const void *y) {
+    const struct ei_consul_entry *a = *(struct ei_consul_entry *const *)x;
+    const struct ei_consul_entry *b = *(struct ei_consul_entry *const *)y;
+    return (a->place < b->place) - (a->place > b->place);
 }
 
 static int by_node_and_id(const void *x, const void *y) {
@@ -63,25 +94,34 @@ static int by_node_and_id(const void *x, const void *y) {
     return order != 0 ? order : strcmp(a->id, b->id);
 }
 
-static struct ei_consul_entry **sorted(const struct ei_map *entries) {
+static struct ei_consul_entry **sorted(const struct ei_map *entries,
+                                       int (*order)(const void *, const void *)) {
     struct ei_consul_entry **all = ei_calloc(entries->count + 1, sizeof(void *));
     for (size_t i = 0; i < entries->count; i++)
         all[i] = entries->entries[i].value;
-    qsort(all, entries->count, sizeof(void *), by_node_and_id);
+    qsort(all, entries->count, sizeof(void *), order);
     return all;
 }
 
 struct ei_consul_entry **ei_consul_sorted(const struct ei_consul *c, enum ei_consul_kind kind) {
-    return sorted(&c->entries[kind]);
+    return sorted(&c->entries[kind], by_node_and_id);
 }
 
 struct ei_consul_entry **ei_consul_instances(const struct ei_consul *c, const char *name) {
-    return sorted(group(c, EI_CONSUL_NAME, "", name));
+    return sorted(group(c, EI_CONSUL_NAME, "", name), by_node_and_id);
 }
 
 struct ei_consul_entry **ei_consul_checks(const struct ei_consul *c, const char *node,
                                           const char *service) {
-    return sorted(group(c, EI_CONSUL_CHECK, node, service));
+    return sorted(group(c, EI_CONSUL_CHECK, node, service), by_node_and_id);
+}
+
+struct ei_consul_entry **ei_consul_dependents(const struct ei_consul *c, const char *node,
+                                              const char *check) {
+    char *key = dependents_key(node, check);
+    const struct ei_map *sessions = ei_map_get(&c->dependents, key);
+    free(key);
+    return sorted(sessions != NULL ? sessions : &(struct ei_map){0}, by_place_descending);
 }
 
 bool ei_consul_has_check(const struct ei_consul *c, const struct ei_consul_entry *service,
@@ -104,7 +144,11 @@ static struct ei_consul_entry *add(struct ei_consul *c, enum ei_consul_kind kind
                                    const char *id, const char *user, uint64_t created) {
     struct ei_consul_entry *entry = ei_malloc(sizeof *entry);
     char *key = key_of(kind, node, id);
-    *entry = (struct ei_consul_entry){kind, ei_strdup(node), ei_strdup(id), ei_strdup(user),
+    *entry = (struct ei_consul_entry){kind,
+                                      ei_strdup(node),
+                                      ei_strdup(id),
+                                      ei_strdup(user),
+                                      .place = ei_consul_count(c, kind),
                                       .created = created};
     (void)ei_map_put(&c->entries[kind], key, entry);
     if (kind == EI_CONSUL_SESSION)
@@ -126,6 +170,8 @@ static void set_doc(struct ei_consul *c, struct ei_consul_entry *entry, json_obj
 static void destroy(struct ei_consul *c, struct ei_consul_entry *entry) {
     char *key = key_of(entry->kind, entry->node, entry->id);
     (void)ei_map_remove(&c->entries[entry->kind], key);
+    if (entry->place < ei_consul_count(c, entry->kind))
+        ei_consul_at(c, entry->kind, entry->place)->place = entry->place;
     if (entry->kind == EI_CONSUL_SESSION)
         (void)ei_map_remove_u64(&c->sessions, entry->created);
     set_doc(c, entry, NULL);
@@ -225,6 +271,7 @@ void ei_consul_release(struct ei_consul *c) {
     }
     ei_map_release(&c->sessions);
     ei_map_release(&c->groups);
+    ei_map_release(&c->dependents);
     *c = (struct ei_consul){0};
 }
 

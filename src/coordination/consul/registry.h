@@ -26,6 +26,7 @@ struct ei_consul_entry {
     char *user; /* who may change it, besides administrators */
     struct json_object *doc;
     size_t bytes;
+    size_t place; /* for ei_consul_at */
     uint64_t created, modified;
     /* The leader's own, and not replicated. Zeroing due_us restarts the timer. */
     int64_t due_us, critical_us;
@@ -40,7 +41,9 @@ struct ei_consul { /* zeroed: empty */
     size_t bytes;
     struct ei_map entries[EI_CONSUL_KINDS]; /* by node and id */
     struct ei_map sessions;                 /* by `created`, which keys refer to */
-    struct ei_map groups; /* instances by name, and checks by instance: maps by `created` */
+    struct ei_map groups;     /* instances by name, and checks by instance: maps by `created` */
+    struct ei_map dependents; /* sessions by node, and by node and check: the same */
+    int64_t first_delay_ms;   /* no lock delay ends before it; not stored */
 };
 
 void ei_consul_release(struct ei_consul *c);
@@ -60,6 +63,10 @@ struct ei_consul_entry **ei_consul_instances(const struct ei_consul *c, const ch
 /* service: an id, or "" for the checks of the node itself. */
 struct ei_consul_entry **ei_consul_checks(const struct ei_consul *c, const char *node,
                                           const char *service);
+/* The sessions of a node that depend on the check (NULL: all), from the last place to the first.
+ * They end in this order, which decides the revisions of their keys. */
+struct ei_consul_entry **ei_consul_dependents(const struct ei_consul *c, const char *node,
+                                              const char *check);
 /* Has one of the instance's checks, or of its node's, this status? */
 bool ei_consul_has_check(const struct ei_consul *c, const struct ei_consul_entry *service,
                          const char *status);

@@ -10,12 +10,22 @@ const char *ei_consul_query(const struct ei_consul_request *r, const char *name)
     return NULL;
 }
 
+static void drop_list(struct ei_consul_response *r) {
+    if (r->list != NULL)
+        r->list->destroy(r->list);
+    r->list = NULL;
+}
+
 void ei_consul_response_release(struct ei_consul_response *r) {
-    ei_consul_list_destroy(r->list);
+    drop_list(r);
     ei_buf_release(&r->body);
     ei_buf_release(&r->keys_end);
     ei_buf_release(&r->command);
     *r = (struct ei_consul_response){0};
+}
+
+int ei_consul_list_step(struct ei_consul_list *l, struct ei_budget *budget, struct ei_buf *out) {
+    return l->step(l, budget, out);
 }
 
 bool ei_consul_fail(struct ei_consul_response *out, int status, const char *format, ...) {
@@ -30,6 +40,7 @@ bool ei_consul_fail(struct ei_consul_response *out, int status, const char *form
 }
 
 void ei_consul_answer(struct ei_consul_response *out, json_object *body) {
+    drop_list(out);
     out->status = 200;
     out->type = "application/json";
     ei_buf_puts(&out->body, ei_consul_print(body));
@@ -171,18 +182,20 @@ static bool check_query(const struct ei_consul_request *r, struct ei_consul_resp
 }
 
 static void serve(const struct route *route, const struct ei_consul_call *c) {
-    (void)ei_consul_filter(c, NULL);
-    if (*c->filter_problem == NULL)
+    const char *problem = NULL;
+    (void)ei_consul_filter(ei_consul_query(c->request, "filter"), NULL, &problem);
+    if (problem == NULL)
         route->serve(c);
-    if (*c->filter_problem != NULL)
+    if (c->out->list != NULL && c->out->list->filter_problem != NULL)
+        problem = c->out->list->filter_problem(c->out->list);
+    if (problem != NULL)
         (void)ei_consul_fail(c->out, 400, "Failed to create boolean expression evaluator: %s",
-                             *c->filter_problem);
+                             problem);
 }
 
 void ei_consul_serve(const struct ei_consul_state *s, const struct ei_consul_request *request,
                      struct ei_consul_response *out) {
     bool known = false;
-    const char *problem = NULL;
     for (const struct route *route = ROUTES; route < ROUTES + EI_ARRAY_LEN(ROUTES); route++) {
         size_t len = strlen(route->path);
         if (strncmp(request->path, route->path, len + (route->path[len - 1] != '/')) != 0)
@@ -193,7 +206,7 @@ void ei_consul_serve(const struct ei_consul_state *s, const struct ei_consul_req
         if (route->missing != NULL && request->path[len] == '\0')
             (void)ei_consul_fail(out, 400, "Missing %s", route->missing);
         else if (check_query(request, out))
-            serve(route, &(struct ei_consul_call){s, request, request->path + len, out, &problem});
+            serve(route, &(struct ei_consul_call){s, request, request->path + len, out});
         return;
     }
     if (known)

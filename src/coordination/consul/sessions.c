@@ -1,5 +1,5 @@
 /* /v1/session. A session ends with its TTL, its node, or one of its checks. */
-#include "coordination/consul/internal.h"
+#include "coordination/consul/rows.h"
 
 #include "foundation/base/mem.h"
 
@@ -94,7 +94,7 @@ void ei_consul_session_destroy(const struct ei_consul_call *c) {
 static void answer_session(const struct ei_consul_call *c, const struct ei_consul_entry *session) {
     json_object *list = json_object_new_array();
     if (session != NULL)
-        (void)json_object_array_add(list, ei_consul_show(session));
+        (void)json_object_array_add(list, ei_consul_show(ei_consul_version_of(session)));
     ei_consul_answer(c->out, list);
 }
 
@@ -116,15 +116,21 @@ void ei_consul_session_info(const struct ei_consul_call *c) {
     answer_session(c, ei_consul_find(c->state->registry, EI_CONSUL_SESSION, "", c->rest));
 }
 
+static json_object *show_session(const struct ei_consul_rows *rows,
+                                 const struct ei_consul_row *row) {
+    return ei_consul_show(row->entry);
+}
+
 void ei_consul_session_list(const struct ei_consul_call *c) {
+    ei_consul_depend(c, 1u << EI_CONSUL_SESSION, NULL);
+    struct ei_consul_rows *rows = ei_consul_rows_begin(c, show_session, NULL);
+    if (rows == NULL)
+        return;
     struct ei_consul_entry **all = ei_consul_sorted(c->state->registry, EI_CONSUL_SESSION);
-    json_object *list = json_object_new_array();
     for (struct ei_consul_entry **at = all; *at != NULL; at++)
         if (c->rest[0] == '\0' || strcmp(ei_consul_text((*at)->doc, "Node"), c->rest) == 0)
-            (void)json_object_array_add(list, ei_consul_show(*at));
+            ei_consul_rows_add(rows, (struct ei_consul_row){ei_consul_version_of(*at)});
     free(all);
-    ei_consul_depend(c, 1u << EI_CONSUL_SESSION, NULL);
-    ei_consul_answer(c->out, list);
 }
 
 /* ---- applying ---- */
@@ -162,16 +168,26 @@ void ei_consul_session_begin(const struct ei_consul_change *change) {
 }
 
 static void forget_delays(struct ei_consul *c, int64_t now_ms) {
-    for (size_t i = ei_consul_count(c, EI_CONSUL_DELAY); i-- > 0;)
-        if (ei_consul_int(ei_consul_at(c, EI_CONSUL_DELAY, i)->doc, "Until") <= now_ms)
+    if (now_ms < c->first_delay_ms)
+        return;
+    c->first_delay_ms = INT64_MAX;
+    for (size_t i = ei_consul_count(c, EI_CONSUL_DELAY); i-- > 0;) {
+        int64_t until_ms = ei_consul_int(ei_consul_at(c, EI_CONSUL_DELAY, i)->doc, "Until");
+        if (until_ms <= now_ms)
             ei_consul_remove(c, ei_consul_at(c, EI_CONSUL_DELAY, i));
+        else
+            c->first_delay_ms = EI_MIN(c->first_delay_ms, until_ms);
+    }
 }
 
 /* Its holder may not know yet, so nobody else gets the key for a while. */
 static void delay_lock(const struct ei_consul_change *change, const char *key, int64_t delay_ns) {
+    struct ei_consul *c = change->state->registry;
+    int64_t until_ms = change->now_ms + EI_MIN(delay_ns, DELAY_MAX_NS) / 1000000;
     json_object *delay = json_object_new_object();
-    ei_consul_set_int(delay, "Until", change->now_ms + EI_MIN(delay_ns, DELAY_MAX_NS) / 1000000);
-    (void)ei_consul_put(change->state->registry, EI_CONSUL_DELAY, "", key, "", delay);
+    ei_consul_set_int(delay, "Until", until_ms);
+    (void)ei_consul_put(c, EI_CONSUL_DELAY, "", key, "", delay);
+    c->first_delay_ms = EI_MIN(c->first_delay_ms, until_ms);
 }
 
 void ei_consul_session_end(const struct ei_consul_change *change, struct ei_consul_entry *session) {
@@ -201,11 +217,8 @@ void ei_consul_session_end(const struct ei_consul_change *change, struct ei_cons
 
 void ei_consul_sessions_end(const struct ei_consul_change *change, const char *node,
                             const char *check) {
-    const struct ei_consul *c = change->state->registry;
-    for (size_t i = ei_consul_count(c, EI_CONSUL_SESSION); i-- > 0;) {
-        struct ei_consul_entry *session = ei_consul_at(c, EI_CONSUL_SESSION, i);
-        if (strcmp(ei_consul_text(session->doc, "Node"), node) == 0 &&
-            (check == NULL || ei_consul_lists(ei_consul_get(session->doc, "NodeChecks"), check)))
-            ei_consul_session_end(change, session);
-    }
+    struct ei_consul_entry **all = ei_consul_dependents(change->state->registry, node, check);
+    for (struct ei_consul_entry **at = all; *at != NULL; at++)
+        ei_consul_session_end(change, *at);
+    free(all);
 }

@@ -90,6 +90,10 @@ void ei_dns_reply_init(struct ei_dns_reply *r, const struct ei_dns_query *q, siz
     ei_dns_set_code(r, q->problem);
 }
 
+bool ei_dns_is_truncated(const struct ei_dns_reply *r) {
+    return (r->bytes.data[2] & TRUNCATED) != 0;
+}
+
 void ei_dns_set_code(struct ei_dns_reply *r, enum ei_dns_code code) {
     r->bytes.data[3] = (char)(RECURSION_AVAILABLE | code);
 }

@@ -49,6 +49,7 @@ struct ei_dns_reply {
 };
 void ei_dns_reply_init(struct ei_dns_reply *r, const struct ei_dns_query *q, size_t max_bytes,
                        uint32_t ttl_s);
+bool ei_dns_is_truncated(const struct ei_dns_reply *r);
 void ei_dns_set_code(struct ei_dns_reply *r, enum ei_dns_code code);
 /* Answers for the name in the question. A target that is no valid name is left out. */
 void ei_dns_add_address(struct ei_dns_reply *r, uint32_t ip);

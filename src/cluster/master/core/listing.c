@@ -18,7 +18,7 @@ static void resume(void *data) {
 /* False: the client has to read first. */
 static bool send_chunk(struct ei_listing *l) {
     if (!l->started)
-        ei_http_start(l->request, 200, "application/json", resume, destroy, l);
+        ei_http_start(l->request, l->status, "application/json", resume, destroy, l);
     l->started = true;
     bool more = ei_http_write(l->request, l->out.data, l->out.len);
     ei_buf_clear(&l->out);
@@ -35,7 +35,7 @@ static void step(struct ei_work *w, struct ei_budget *budget) {
         return;
     }
     if (state == EI_LISTING_DONE && !l->started) {
-        ei_http_respond(l->request, 200, "application/json", l->out.data, l->out.len);
+        ei_http_respond(l->request, l->status, "application/json", l->out.data, l->out.len);
     } else if (state != EI_LISTING_ANSWERED) {
         (void)send_chunk(l);
         (state == EI_LISTING_DONE ? ei_http_end : ei_http_break)(l->request);
@@ -45,6 +45,7 @@ static void step(struct ei_work *w, struct ei_budget *budget) {
 
 void ei_listing_begin(struct ei_listing *l) {
     l->work.step = step;
+    l->status = l->status != 0 ? l->status : 200;
     ei_http_on_abort(l->request, destroy, l);
     ei_work_begin(&l->work);
 }

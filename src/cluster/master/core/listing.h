@@ -18,6 +18,7 @@ struct ei_listing {
     enum ei_listing_state (*write)(struct ei_listing *l, struct ei_budget *budget); /* to `out` */
     void (*destroy)(struct ei_listing *l); /* at the end, or when the client has gone */
     struct ei_buf out;
+    int status; /* 0: 200 */
     bool eager; /* the response starts now, however little there is */
     bool started;
     struct ei_work work;

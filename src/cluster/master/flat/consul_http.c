@@ -70,7 +70,7 @@ static void respond(struct query *q, struct ei_consul_response *r) {
     }
     if (r->list != NULL) {
         struct list *l = ei_malloc(sizeof *l);
-        *l = (struct list){{q->master, q->http, write_list, destroy_list}, *r};
+        *l = (struct list){{q->master, q->http, write_list, destroy_list, .status = r->status}, *r};
         *r = (struct ei_consul_response){0};
         ei_listing_begin(&l->listing);
     } else {
@@ -108,7 +108,8 @@ static bool is_allowed(const struct query *q) {
            strcmp(ei_http_path(q->http), "/v1/txn") == 0;
 }
 
-static void ask(struct query *q, struct ei_consul_response *out) {
+/* True: the query blocks. */
+static bool ask(struct query *q, struct ei_consul_response *out) {
     struct ei_consensus *raft = ei_journal_consensus(q->master->journal);
     struct ei_flat *state = ei_flat_state(q->master);
     const struct ei_flat_origin *origin = ei_flat_origin(ei_http_stream(q->http));
@@ -137,9 +138,12 @@ static void ask(struct query *q, struct ei_consul_response *out) {
                                         .random = {ei_random_u64(), ei_random_u64()},
                                         .may = ei_flat_may,
                                         .data = &q->user};
+    if (ei_now_us() < q->deadline_us && ei_flat_leads(q->master))
+        request.blocks_at = q->after;
     request.body.data = ei_http_body(q->http, &request.body.len);
     ei_consul_serve(&(struct ei_consul_state){&state->keys, &state->registry}, &request, out);
     free(query);
+    return ei_consul_blocks(&request, out);
 }
 
 static void serve(struct query *q);
@@ -170,21 +174,32 @@ static void block(struct query *q, const struct ei_consul_response *r) {
 static void serve(struct query *q) {
     struct ei_consul_response r = {0};
     unblock(q);
-    ask(q, &r);
+    bool blocks = ask(q, &r);
     if (r.command.len > 0)
         submit(q, &r);
-    else if (r.index != 0 && r.index <= q->after && ei_now_us() < q->deadline_us &&
-             ei_flat_leads(q->master))
+    else if (blocks)
         block(q, &r);
     else
         respond(q, &r);
     ei_consul_response_release(&r);
 }
 
+/* A list of the registry picks its entries in one step, so many of them take turns. */
+static void serve_soon(struct query *q) {
+    const char *path = ei_http_path(q->http);
+    if (strcmp(ei_http_method(q->http), "GET") != 0 || strncmp(path, "/v1/kv/", 7) == 0) {
+        serve(q);
+        return;
+    }
+    q->work.step = serve_again;
+    ei_http_on_abort(q->http, destroy, q);
+    ei_work_add(&q->master->work, &q->work);
+}
+
 static void on_confirmed(void *data, bool leads) {
     struct query *q = data;
     if (leads && ei_flat_leads(q->master) && ei_http_stream(q->http) != NULL)
-        serve(q);
+        serve_soon(q);
     else
         refuse(q, 500, "No cluster leader");
 }
@@ -233,7 +248,7 @@ static void on_request(struct ei_http_request *r, void *data) {
     else if (!read_wait(q))
         return;
     else if (!needs_confirmation(r))
-        serve(q);
+        serve_soon(q);
     else if (ei_flat_leads(m))
         ei_consensus_barrier(ei_journal_consensus(m->journal), on_confirmed, q);
     else
