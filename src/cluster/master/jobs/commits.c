@@ -257,18 +257,6 @@ int64_t ei_commits_turn(struct ei_master *m, int64_t now_us) {
 
 /* ---- what others ask ---- */
 
-void ei_commits_use(const struct ei_master *m, const char *directory, bool *used, bool *over) {
-    for (size_t i = 0; i < m->jobs->count; i++) {
-        const struct ei_job *job = m->jobs->items[i];
-        if (job->staging == NULL || strcmp(job->staging, directory) != 0)
-            continue;
-        /* Until its end is in the log another leader may have it done again. */
-        *over =
-            ei_job_finished(job) && ei_state_job(ei_journal_committed(m->journal), job->id) == NULL;
-        *used = !*over;
-    }
-}
-
 bool ei_commit_rows(const struct ei_master *m, uint64_t id, uint64_t *rows) {
     const struct ei_job *job = ei_job_find(m, id);
     struct ei_buf text = {0};

@@ -71,8 +71,6 @@ void ei_on_release(struct ei_session *l, const struct ei_message *msg); /* a gat
 bool ei_commit_rows(const struct ei_master *m, uint64_t id, uint64_t *rows);
 /* Why what it wrote is not in place yet: a sentence. */
 void ei_commit_explain(const struct ei_master *m, const struct ei_job *job, struct ei_buf *b);
-/* Does a job write into this directory, or has one that did ended for good? */
-void ei_commits_use(const struct ei_master *m, const char *directory, bool *used, bool *over);
 
 /* The cron entry that it is a run of, or NULL. */
 const struct ei_state_setting *ei_job_cron_entry(const struct ei_master *m,

@@ -60,7 +60,7 @@ static bool expires(const struct ei_master *m, const struct ei_name *file) {
 }
 
 /* Files that UPDATE, DELETE or MERGE has replaced go like dropped tables. */
-static void look_at_retired(const struct ei_master *m, const struct ei_name *table, int64_t old_ms,
+static void look_at_retired(struct ei_path_uses *uses, const struct ei_name *table, int64_t old_ms,
                             struct ei_buf *entry) {
     const struct ei_name *marks = ei_name_child(table, EI_RETIRED_MARKS);
     for (uint32_t i = 0;
@@ -71,29 +71,31 @@ static void look_at_retired(const struct ei_master *m, const struct ei_name *tab
         struct ei_buf path = {0};
         bool over = false;
         ei_name_path(mark, &path);
-        const char *next =
-            expires(m, ei_name_child(table, mark->name)) ? file + ei_uri_prefix(file) : path.data;
-        if (mark->changed_ms < old_ms && !ei_directory_is_used(m, file, &over))
+        const char *next = expires(uses->master, ei_name_child(table, mark->name))
+                               ? file + ei_uri_prefix(file)
+                               : path.data;
+        if (mark->changed_ms < old_ms && !ei_path_is_used(uses, file, &over))
             ei_names_entry_add(entry, &(struct ei_name_change){EI_NAME_REMOVE, EI_NAME_DEEP, next});
         ei_buf_release(&path);
         free(file);
     }
 }
 
-static void look_at_own(const struct ei_master *m, bool tables, int64_t old_ms,
+static void look_at_own(struct ei_path_uses *uses, bool tables, int64_t old_ms,
                         struct ei_buf *entry) {
+    const struct ei_master *m = uses->master;
     const char *uri = tables ? EI_STORE_TABLES : EI_STORE_WRITES;
     const struct ei_name *all = find(m, uri);
     for (uint32_t i = 0, gone = 0; all != NULL && i < all->count && gone < AT_ONCE_MAX; i++) {
         const struct ei_name *at = all->children[i],
                              *mark = tables ? ei_name_child(at, EI_DROPPED_MARK) : NULL;
         if (tables && mark == NULL)
-            look_at_retired(m, at, old_ms, entry);
+            look_at_retired(uses, at, old_ms, entry);
         if (tables ? mark == NULL || mark->changed_ms >= old_ms : !is_left(m, at, old_ms))
             continue;
         char *path = ei_path_join(uri, at->name);
         bool over = false;
-        if (!ei_directory_is_used(m, path, &over)) {
+        if (!ei_path_is_used(uses, path, &over)) {
             ei_names_entry_add(entry, &(struct ei_name_change){EI_NAME_REMOVE, EI_NAME_DEEP,
                                                                path + ei_uri_prefix(path)});
             gone++;
@@ -115,8 +117,10 @@ void ei_store_tidy(struct ei_master *m, int64_t now_us) {
     size_t empty = entry.len;
     for (uint32_t i = 0; homes != NULL && i < homes->count; i++)
         look_at_trash(ei_name_child(homes->children[i], ".Trash"), now_ms, &entry);
-    look_at_own(m, true, now_ms - age_ms, &entry);
-    look_at_own(m, false, now_ms - WRITES_LONGER * age_ms, &entry);
+    struct ei_path_uses uses = {m};
+    look_at_own(&uses, true, now_ms - age_ms, &entry);
+    look_at_own(&uses, false, now_ms - WRITES_LONGER * age_ms, &entry);
+    ei_path_uses_release(&uses);
     if (entry.len > empty)
         ei_store_submit(m, &entry);
     ei_buf_release(&entry);

@@ -170,38 +170,49 @@ static void on_drop(struct ei_session *l, const struct ei_message *msg) {
 
 /* ---- directories that are to go: of tables that were dropped, of files that were written ---- */
 
-/* `directory` may also be one file. */
-static bool split_reads(const Eider__V1__Split *split, const char *directory) {
-    for (size_t i = 0; i < split->n_slices; i++)
-        if (ei_path_rest(ei_unshelved(split->slices[i]->path), directory) != NULL)
-            return true;
-    return false;
+static void add_reads(struct ei_path_uses *u, Eider__V1__Split *const *splits, size_t count) {
+    for (size_t k = 0; k < count; k++) {
+        for (size_t i = 0; i < splits[k]->n_slices; i++) {
+            char *path = ei_strdup(ei_unshelved(splits[k]->slices[i]->path)), *slash;
+            while (ei_map_put(&u->read, path, u) == NULL && (slash = strrchr(path, '/')) != NULL)
+                *slash = '\0';
+            free(path);
+        }
+    }
 }
 
-/* Also a job that has ended, as long as its result may have to be made again. */
-static bool job_reads(const struct ei_job *job, const char *directory) {
+/* Also a job that has ended reads, as long as its result may have to be made again. */
+static void add_uses(struct ei_path_uses *u, struct ei_job *job) {
+    if (job->staging != NULL)
+        (void)ei_map_put(&u->staging, job->staging, job);
     if (job->spec == NULL || (job->detached && ei_job_finished(job)))
-        return false;
+        return;
     for (size_t i = 0; i < job->spec->n_stages; i++) {
         const Eider__V1__StageSpec *s = job->spec->stages[i];
-        if (s->files != NULL && ei_is_far(directory) && strcmp(s->files->directory, directory) == 0)
-            return true;
-        for (size_t k = 0; k < s->n_splits; k++)
-            if (split_reads(s->splits[k], directory))
-                return true;
-        for (size_t k = 0; k < s->n_whole_splits; k++)
-            if (split_reads(s->whole_splits[k], directory))
-                return true;
+        if (s->files != NULL && ei_is_far(s->files->directory))
+            (void)ei_map_put(&u->written, s->files->directory, u);
+        add_reads(u, s->splits, s->n_splits);
+        add_reads(u, s->whole_splits, s->n_whole_splits);
     }
-    return false;
 }
 
-bool ei_directory_is_used(const struct ei_master *m, const char *directory, bool *over) {
-    bool used = false;
-    ei_commits_use(m, directory, &used, over);
-    for (size_t k = 0; k < ei_jobs_count(m) && !used; k++)
-        used = job_reads(ei_job_at(m, k), directory);
-    return used;
+bool ei_path_is_used(struct ei_path_uses *u, const char *path, bool *over) {
+    const struct ei_master *m = u->master;
+    for (size_t i = 0; !u->indexed && i < ei_jobs_count(m); i++)
+        add_uses(u, ei_job_at(m, i));
+    u->indexed = true;
+    const struct ei_job *writer = ei_map_get(&u->staging, path);
+    /* Until its end is in the log another leader may have it done again. */
+    *over = writer != NULL && ei_job_finished(writer) &&
+            ei_state_job(ei_journal_committed(m->journal), writer->id) == NULL;
+    return (writer != NULL && !*over) || ei_map_get(&u->read, path) != NULL ||
+           ei_map_get(&u->written, path) != NULL;
+}
+
+void ei_path_uses_release(struct ei_path_uses *u) {
+    ei_map_release(&u->read);
+    ei_map_release(&u->written);
+    ei_map_release(&u->staging);
 }
 
 int64_t ei_last_backup_ms(const struct ei_master *m) {
@@ -212,19 +223,20 @@ int64_t ei_last_backup_ms(const struct ei_master *m) {
 
 static void on_paths_in_use(struct ei_session *l, const struct ei_message *msg) {
     const Eider__V1__PathsInUse *m = (const Eider__V1__PathsInUse *)msg->body;
-    const struct ei_master *master = l->master;
+    struct ei_path_uses uses = {l->master};
     Eider__V1__PathsInUseReply reply = EIDER__V1__PATHS_IN_USE_REPLY__INIT;
-    reply.backup_ms = ei_last_backup_ms(master);
+    reply.backup_ms = ei_last_backup_ms(l->master);
     reply.n_used = m->n_paths;
     reply.used = ei_calloc(m->n_paths, sizeof *reply.used);
     reply.n_over = m->n_paths;
     reply.over = ei_calloc(m->n_paths, sizeof *reply.over);
     for (size_t i = 0; i < m->n_paths; i++) {
         bool over = false;
-        reply.used[i] = ei_directory_is_used(master, m->paths[i], &over);
+        reply.used[i] = ei_path_is_used(&uses, m->paths[i], &over);
         reply.over[i] = over;
     }
     ei_conn_reply(l->conn, msg->request, &reply.base);
+    ei_path_uses_release(&uses);
     free(reply.used);
     free(reply.over);
 }
