@@ -65,8 +65,10 @@ def test_a_call_of_a_reader_has_the_columns_of_its_file():
 
 def test_csv_with_a_space_after_the_delimiter():
     path = write("spaced.csv", "name, city, n\nAnn, Leeds, 1\nBob, New York, 2\n")
-    done = CLUSTER.cli("sql", f"SELECT n FROM '{path}' WHERE city = 'Leeds'")
-    assert "\"city\" begin with a space; use read_csv's delim=', '" in done.stderr, done.stderr
+    for sql in (f"SELECT n FROM '{path}' WHERE city = 'Leeds'", f"CREATE TABLE spaced AS FROM '{path}'"):
+        done = CLUSTER.cli("sql", sql)
+        assert done.stderr.count("\"city\" begin with a space; use read_csv's delim=', '") == 1, done.stderr
+    assert "space" not in CLUSTER.cli("sql", f"FROM read_csv('{path}', delim=',')").stderr
     done = CLUSTER.cli("sql", "-o", "csv", f"SELECT n FROM read_csv('{path}', delim=', ') WHERE city = 'Leeds'")
     assert done.stdout.split() == ["n", "1"] and "space" not in done.stderr, done
 

@@ -14,14 +14,15 @@
 #define END_BYTES 4096
 
 static void add_column(struct ei_facts *f, const char *name, const struct ei_csv_doubt *d,
-                       size_t first_line, char delimiter) {
+                       size_t first_line, char delimiter, bool *warns_always) {
     struct ei_buf b = {0};
     if (d->looks == EI_CSV_LOOKS_PADDED) {
         ei_buf_printf(&b,
                       "%s: values of the column \"%s\" begin with a space; use read_csv's "
                       "delim='%c ' if it is part of the separator, or trim()",
                       f->files[0].path, name, delimiter);
-        ei_facts_add_doubt(f, name, &b);
+        ei_facts_add_doubt(f, *warns_always ? "" : name, &b);
+        *warns_always = false;
         return;
     }
     bool dates = d->looks == EI_CSV_LOOKS_DATES;
@@ -86,13 +87,15 @@ void ei_facts_csv_doubts(struct ei_facts *f, const struct ei_rows *columns,
     size_t begin = ei_facts_csv_begin(s, head.data, head.len);
     struct ei_csv_doubt *doubts = ei_calloc(count, sizeof *doubts);
     ei_csv_doubts(&s->dialect, head.data + begin, head.len - begin, doubts, count);
+    /* A separator that was guessed wrongly also concerns queries that name no column. */
+    bool warns_always = ei_facts_option(f, "delim") == NULL && ei_facts_option(f, "sep") == NULL;
     for (size_t i = 0; i < count; i++) {
         const char *name = ei_rows_at(columns, i, 0);
         bool codes = doubts[i].looks == EI_CSV_LOOKS_NUMBERS && is_of_codes(f, name);
         if (doubts[i].looks != EI_CSV_LOOKS_TEXT && !codes && !ei_facts_csv_is_given(f, name) &&
             strcmp(ei_rows_at(columns, i, 1), "VARCHAR") == 0)
             add_column(f, name, &doubts[i], 1 + ei_text_count(head.data, begin, '\n'),
-                       s->dialect.delimiter);
+                       s->dialect.delimiter, &warns_always);
     }
     look_at_end(f, s);
     free(doubts);
