@@ -2,6 +2,7 @@
 #include "foundation/base/mem.h"
 #include "foundation/base/utf8.h"
 #include "foundation/wire/pb.h"
+#include "spark/sqlstates.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -110,7 +111,15 @@ static const char *name_of(const struct ei_spark_fail *f) {
 
 /* Conditions that differ only after the dot have the same SQLSTATE. */
 static const char *state_of(const struct ei_spark_fail *f) {
-    size_t n = f->name != NULL ? strcspn(f->name, ".") : 0;
+    if (f->name == NULL)
+        return ei_condition_sqlstate((enum ei_condition)f->condition);
+    char word[128];
+    size_t n = strcspn(f->name, ".");
+    (void)snprintf(word, sizeof word, " %.*s ", (int)n, f->name);
+    for (size_t i = 0; i < EI_ARRAY_LEN(EI_SPARK_SQLSTATES); i++)
+        if (strstr(EI_SPARK_SQLSTATES[i].names, word) != NULL)
+            return EI_SPARK_SQLSTATES[i].sqlstate;
+    /* Those of Delta Lake, and Eider's own. */
     for (unsigned i = 0; n > 0 && i < EI_ARRAY_LEN(CLASSES); i++)
         if (strncmp(ei_condition_name(i), f->name, n) == 0 &&
             strcspn(ei_condition_name(i), ".") == n)

@@ -92,6 +92,29 @@ def test_computed_defaults():
     assert eider("SELECT who, i, day IS NULL FROM d") == [("me", 1, False)]
 
 
+def test_defaults_that_cannot_be_stored():
+    """The conditions and SQLSTATEs are those of Apache Spark 4.3."""
+    wrong_type = "INVALID_DEFAULT_VALUE.DATA_TYPE", "42623"
+    spark("CREATE TABLE fine (a INT DEFAULT '12', b BINARY DEFAULT X'ff', m MAP<INT, INT> DEFAULT map(1, 2))")
+    cases = [(f"CREATE TABLE never (b INT, a {column})", *expected) for column, expected in (
+        ("INT DEFAULT 'x'", wrong_type), ("TINYINT DEFAULT 1000", wrong_type), ("INT DEFAULT array(1)", wrong_type),
+        ("DATE DEFAULT '2020-13-45'", wrong_type), ("INT DEFAULT sum(1)", wrong_type),
+        ("INT DEFAULT 2147483647 + 1", ("ARITHMETIC_OVERFLOW", "22003")),
+        ("VARCHAR(2) DEFAULT 'abc'", ("EXCEED_LIMIT_LENGTH", "54006")),
+        ("INT DEFAULT (SELECT 1)", ("INVALID_DEFAULT_VALUE.SUBQUERY_EXPRESSION", "42623")))]
+    cases += [("ALTER TABLE fine ALTER COLUMN a SET DEFAULT 'x'", *wrong_type),
+              ("ALTER TABLE fine ADD COLUMN z INT DEFAULT 'x'", *wrong_type),
+              ("DROP VIEW fine", "WRONG_COMMAND_FOR_OBJECT_TYPE", "42809"),
+              ("SELECT a, count(*) FROM fine", "MISSING_GROUP_BY", "42803"),
+              ("SELECT array_repeat(a, 2147483647) FROM fine", "COLLECTION_SIZE_LIMIT_EXCEEDED.PARAMETER", "54000")]
+    for sql, condition, sqlstate in cases:
+        error = refusal(spark, sql)
+        assert f"[{condition}]" in error and f"SQLSTATE: {sqlstate}" in error, (sql, error)
+    assert "DEFAULT of column a" in refusal(eider, "CREATE TABLE never (a INT DEFAULT 'x')")
+    eider("INSERT INTO fine DEFAULT VALUES")
+    assert spark("SELECT * FROM fine") == [(12, b"\xff", {1: 2})]
+
+
 def test_streams():
     folder = tempfile.mkdtemp(dir=CLUSTER.home)
     spark("CREATE TABLE sink (id INT NOT NULL, n INT DEFAULT 7)")
@@ -153,8 +176,8 @@ def test_column_metadata():
     frame = session().sql("SELECT 1 AS large, 2 AS n").withMetadata("n", labels)
     frame.write.saveAsTable("m1", path=os.path.join(CLUSTER.home, "m1"))
     frame.withMetadata("large", {"text": "x" * (1 << 20)}).write.saveAsTable("m2")
-    for table in ("m1", "m2"):
-        assert [field.metadata for field in session().table(table).schema] == [{}, labels]
+    for table, large in (("m1", {}), ("m2", {"eider.warning": "metadata above 512 KiB was not saved"})):
+        assert [field.metadata for field in session().table(table).schema] == [large, labels]
     spark("ALTER TABLE m2 ALTER COLUMN n COMMENT 'new'")
     eider("ALTER TABLE m2 RENAME COLUMN n TO k")
     assert session().table("m2").schema["k"].metadata == {**labels, "comment": "new"}

@@ -205,11 +205,23 @@ static bool only_appends(const struct ei_spark_command *command) {
     return true;
 }
 
+static int check_new_defaults(struct ei_compiler *c, const struct ei_spark_command *command,
+                              const struct ei_object *table) {
+    for (size_t i = 0; i < command->columns.count; i++) {
+        struct ei_column_definition d = command->columns.items[i];
+        int at = ei_column_place(c, table->columns, d.name);
+        d.type = d.type == NULL && at >= 0 ? table->columns.items[at].type : d.type;
+        if (d.type != NULL && ei_check_default(c, d) != 0)
+            return -1;
+    }
+    return 0;
+}
+
 int ei_alter_columns(struct ei_compiler *c, const struct ei_spark_command *command,
                      struct ei_spark_deed *deed) {
     struct layout l = {c, ei_need_stored_table(c, command->name, "ALTER TABLE")};
     const struct ei_rel *rows = l.table != NULL ? ei_read_object(c, l.table) : NULL;
-    if (rows == NULL)
+    if (rows == NULL || check_new_defaults(c, command, l.table) != 0)
         return -1;
     if (ei_is_open(l.table))
         return ei_open_alter(c, command, l.table, deed);

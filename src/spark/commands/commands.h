@@ -121,6 +121,8 @@ struct ei_column_definitions ei_columns_of_rows(struct ei_compiler *c, const str
 /* ---- create.c, insert.c, changes.c ---- */
 
 int ei_check_columns(struct ei_compiler *c, struct ei_column_definitions columns);
+/* Computes a new DEFAULT once, so that it fails now and not in a later write. */
+int ei_check_default(struct ei_compiler *c, struct ei_column_definition column);
 /* Creates or replaces a managed table with these resolved rows. */
 int ei_store_table(struct ei_compiler *c, const struct ei_object *o, bool replace,
                    const struct ei_rel *rows, struct ei_spark_deed *deed);

@@ -28,6 +28,47 @@ int ei_check_columns(struct ei_compiler *c, struct ei_column_definitions columns
     return 0;
 }
 
+static int wrong_default(struct ei_compiler *c, const struct ei_column_definition *d) {
+    return EI_REJECT(c, "INVALID_DEFAULT_VALUE.DATA_TYPE",
+                     "The column `%s` has the DEFAULT value %.200s, which is no value of the type "
+                     "\"%s\".",
+                     d->name, d->default_sql, ei_type_sql_name(c->arena, d->type));
+}
+
+/* The engine's own cast takes every value, and is not optimized away as IS NULL is. */
+static int compute_is_null(struct ei_compiler *c, const struct ei_expr *e, bool *null) {
+    const char *text = NULL;
+    if ((e = ei_analyze_expr(c, NULL, e)) == NULL)
+        return -1;
+    int rc = ei_constant_text(
+        c, ei_expr_sql(c, "CAST($1 AS VARCHAR)", EI_EXPRS(c, e), EI_TYPE(STRING), true), &text);
+    *null = text == NULL;
+    return rc;
+}
+
+int ei_check_default(struct ei_compiler *c, struct ei_column_definition d) {
+    if (d.default_sql == NULL || d.default_sql[0] == '\0' || d.native_default)
+        return 0;
+    const struct ei_expr *value = ei_parse_expression(c, d.default_sql);
+    if (value == NULL || (value = ei_analyze_expr(c, NULL, value)) == NULL)
+        return -1;
+    if ((value->has & EI_HAS_SUBQUERY) != 0)
+        return EI_REJECT(c, "INVALID_DEFAULT_VALUE.SUBQUERY_EXPRESSION",
+                         "The DEFAULT value of the column `%s` cannot contain a subquery.", d.name);
+    d.not_null = false;
+    const struct ei_expr *stored = ei_store_value(c, NULL, NULL, &d, false);
+    if (stored == NULL || (value->has & (EI_HAS_AGGREGATE | EI_HAS_WINDOW | EI_HAS_GENERATOR)) != 0)
+        return wrong_default(c, &d);
+    if (!ei_expr_is_constant(stored) || ei_fold(c, stored) != NULL)
+        return 0;
+    bool null = false;
+    const struct ei_expr *tried = ei_expr_cast(c, value, stored->type, EI_CAST_TRY);
+    if (value->kind == EI_EXPR_LITERAL && !value->literal.is_null &&
+        compute_is_null(c, tried, &null) != 0)
+        return -1;
+    return null ? wrong_default(c, &d) : compute_is_null(c, stored, &null);
+}
+
 /* NULL of each column's type, in no rows. */
 static const struct ei_rel *no_rows(struct ei_compiler *c, struct ei_column_definitions columns) {
     struct ei_exprs items = {0};
@@ -228,6 +269,9 @@ static int create(struct ei_compiler *c, struct ei_object *o, bool replace,
                   const struct ei_rel *rows, struct ei_spark_deed *deed) {
     if (rows != NULL)
         o->columns = ei_columns_of_rows(c, rows);
+    for (size_t i = 0; i < o->columns.count; i++)
+        if (ei_check_default(c, o->columns.items[i]) != 0)
+            return -1;
     if (ei_check_columns(c, o->columns) != 0 || (o->columns.count > 0 && place_keys(c, o) != 0))
         return -1;
     if (o->remote.count > 0) {

@@ -110,15 +110,17 @@ static int add_column(struct ei_compiler *c, const struct ei_column_definition *
     return 0;
 }
 
-/* A StringIndexer puts all its labels into the metadata. Its rows must still be saved. */
+/* A StringIndexer puts all its labels into the metadata. Its rows must still be saved, and Spark's
+ * protocol has no warnings, so a notice takes the place of what does not fit. */
 static void limit_metadata(struct ei_table_columns columns) {
+    static const char NOTICE[] = "{\"eider.warning\":\"metadata above 512 KiB was not saved\"}";
     size_t room = METADATA_BYTES_MAX;
     for (size_t i = 0; i < columns.count; i++) {
         const char **metadata = &columns.items[i].spark_metadata;
         if (*metadata != NULL && strlen(*metadata) <= room)
             room -= strlen(*metadata);
-        else
-            *metadata = NULL;
+        else if (*metadata != NULL && strlen(*metadata) >= sizeof NOTICE)
+            *metadata = NOTICE;
     }
 }
 

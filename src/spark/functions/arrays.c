@@ -189,6 +189,10 @@ static const char *emit_zip(const struct ei_emission *m) {
 }
 
 static int resolve_repeat(struct ei_binding *b) {
+    int64_t count;
+    if (ei_constant_integer(b->c, b->args[1], &count) && count > INT32_MAX - 15)
+        return ei_call_error(b, "COLLECTION_SIZE_LIMIT_EXCEEDED.PARAMETER",
+                             "An array cannot have more than %d elements.", INT32_MAX - 15);
     b->type = ei_type_array(b->c->arena, b->args[0]->type, b->args[0]->nullable);
     b->nullable = b->args[1]->nullable;
     return 0;
