@@ -114,6 +114,8 @@ class Tests(unittest.TestCase):
 
     def test_udfs(self):
         assert self.spark.range(1).select(F.udf(lambda n: n + 1)("id")).first()[0] == "1"
+        with self.assertRaisesRegex(Exception, "ZeroDivisionError"):
+            self.spark.range(1).select(F.udf(lambda n: print("before", n) or 1 // n)("id")).collect()
 
 unittest.main()
 """
@@ -122,7 +124,7 @@ unittest.main()
 def test_unit_tests_run_and_leave_nothing():
     laptop = Laptop(UNIT_TESTS)
     done = laptop.run("python", "job.py")
-    assert done.returncode == 0 and "Ran 6 tests" in done.stderr, done.stderr
+    assert done.returncode == 0 and "Ran 6 tests" in done.stderr and "before 0\n" in done.stderr, done.stderr
     assert laptop.left() == []
 
 

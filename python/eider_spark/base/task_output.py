@@ -2,7 +2,9 @@
 Both are in the logs of the job's tasks; the gateway names the job in the metrics of its response."""
 from __future__ import annotations
 
+import contextlib
 import io
+import itertools
 import pickle
 import sys
 import weakref
@@ -11,6 +13,8 @@ from typing import Any, Callable, Iterator
 from . import cluster
 
 _JOB_METRIC = "EiderPythonJob"
+_FAILED_TASKS_MAX = 500  # whose logs are fetched
+_TRACEBACK = "Traceback (most recent call last):\n"
 _SHOWN_MAX = 64 << 10  # of one job, unless the master is local
 
 echoes: weakref.WeakKeyDictionary[Any, Echo] = weakref.WeakKeyDictionary()  # by client
@@ -51,15 +55,27 @@ def _accumulate(log: bytes) -> None:
             accumulators._accumulatorRegistry[number] += value
 
 
+def _show_failed(job: int, stages: list[dict[str, Any]], echo: Echo) -> None:
+    """Only tasks that succeed say whether they printed, and those that never began have no log."""
+    tasks = ((step, task) for step, stage in enumerate(stages) if "eider_python" in stage["sql"]
+             for task in range(stage["tasks"]))
+    for step, task in itertools.islice(tasks, _FAILED_TASKS_MAX):
+        with contextlib.suppress(cluster.ClusterError):
+            if echo.wants(job):
+                log = _log(job, step, task, "stdout").decode(errors="replace")
+                echo.show(job, log.partition(_TRACEBACK)[0])  # the exception has that
+
+
 def _collect(job: int, echo: Echo | None) -> None:
     try:
         document = cluster.current().call("masters", "GET", f"/v1/jobs/{job}")
-        failed = document["state"] == "failed"  # only tasks that succeed are counted
+        if document["state"] == "failed":
+            return _show_failed(job, document["stages"], echo) if echo is not None else None
         for step, stage in enumerate(document["stages"]):
             for task in range(stage["tasks"] if "eider_python" in stage["sql"] else 0):
                 if accumulating:
                     _accumulate(_log(job, step, task, "accumulators"))
-                if echo is not None and echo.wants(job) and ("printed_bytes" in stage or failed):
+                if echo is not None and echo.wants(job) and "printed_bytes" in stage:
                     echo.show(job, _log(job, step, task, "stdout").decode(errors="replace"))
     except cluster.ClusterError as e:
         if accumulating:

@@ -38,6 +38,8 @@ static void begin_answer(struct ei_query *q) {
 static void tell_end(struct ei_query *q, const struct ei_error *e) {
     bool heard = q->heard;
     q->heard = false;
+    if (q->answer.job == 0 && e->code != EI_OK && e->code != EI_OUTCOME_UNKNOWN)
+        q->answer.job = q->job; /* it failed before its first row */
     q->answer.warnings = q->warnings;
     q->answer.warning_count = q->warning_count;
     if (heard)
