@@ -90,7 +90,8 @@ def _watch(query: Any, function: Function | None) -> None:
     try:
         _serve(query, function)
     except Exception as e:
-        if not query._session.is_stopped:
+        ends = "cannot schedule new futures" in str(e)  # the client's threads end before the session does
+        if not ends and not query._session.is_stopped:
             print(f"The connection to streaming query {query.id} was lost: {e}", file=sys.stderr)
 
 
