@@ -102,6 +102,7 @@ foreach layer : [
   'coordination/consul',
   'services/pod',
   'spark',
+  'sql/hive2',
   'cluster/sched',
   'foundation/os',
   'foundation/pki',

@@ -27,6 +27,7 @@ static const struct ei_cli_option UP_OPTIONS[] = {
     {"heartbeat", 0, "D", "heartbeat interval of workers and gateways (default 1s)"},
     {"heartbeat-timeout", 0, "D", "declare a silent worker lost after this time (default 5s)"},
     {"reconnect-grace", 0, "D", "time that a process gets to reconnect (default 1s)"},
+    {"thrift-port", 0, "N", "serve HiveServer2's protocol, for BI tools and dbt (usually 10000)"},
     {"zookeeper-port", 0, "N", "serve the ZooKeeper protocol on 127.0.0.1 (usually 2181)"},
     {"zookeeper-tls-port", 0, "N",
      "serve the ZooKeeper protocol over TLS, with client certificates"},
@@ -68,6 +69,7 @@ static const struct ei_cli_option INIT_OPTIONS[] = {
     {"cores", 0, "C", "task slots of the worker (default: all cores)"},
     {"memory", 0, "SIZE", "task memory of the worker, e.g. 4GB (default: 60% of RAM)"},
     {"spark-port", 0, "N", "Spark Connect port (default 15002; 0 = none)"},
+    {"thrift-port", 0, "N", "serve HiveServer2's protocol, for BI tools and dbt (usually 10000)"},
     {NULL, 0, NULL, NULL},
 };
 

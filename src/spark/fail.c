@@ -1,4 +1,4 @@
-#include "spark/fail.h"
+#include "spark/fail_clients.h"
 #include "foundation/base/mem.h"
 #include "foundation/base/utf8.h"
 #include "foundation/wire/pb.h"
@@ -125,6 +125,10 @@ static const char *state_of(const struct ei_spark_fail *f) {
             strcspn(ei_condition_name(i), ".") == n)
             return ei_condition_sqlstate(i);
     return ei_condition_sqlstate((enum ei_condition)f->condition);
+}
+
+const char *ei_spark_fail_sqlstate(const struct ei_spark_fail *f) {
+    return ei_spark_fail_status(f) == GRPC_INTERNAL ? state_of(f) : "28000"; /* no valid login */
 }
 
 /* Clients take 8 kB of headers, this text in two forms, and only as valid UTF-8. */

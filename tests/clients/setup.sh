@@ -13,6 +13,10 @@ done
 [ -d "$build/parquet_writers" ] || "$build/python/bin/python" -m pip -q install --no-deps --target "$build/parquet_writers" \
     polars==2.2.0 polars-runtime-32==2.2.0 fastparquet==2026.11.0 packaging==26.4 ||
     echo "clients: Polars and fastparquet cannot be installed" >&2
+[ -d "$build/bi" ] ||
+    { "$build/python/bin/python" -m pip -q install --only-binary :all: --target "$build/bi" 'dbt-core==1.11.*' dbt-spark==1.11.0 \
+        'sqlalchemy==2.0.*' bitarray && "$build/python/bin/python" -m pip -q install --no-deps --target "$build/bi" impyla==0.24.0; } ||
+    echo "clients: dbt and impyla cannot be installed" >&2
 as_root=""
 [ "$(id -u)" = 0 ] || as_root="sudo -n"
 # ZooKeeper's Java client; a service of the package must not start.

@@ -11,6 +11,7 @@ fuzz_targets = {
   'avro': [source_dep],
   'catalog': [catalog_dep],
   'thrift': [thrift_dep],
+  'hive2': [hive2_dep],
   'orc': [source_dep],
   'xml': [runtime_dep],
   'connector': [connector_dep],

@@ -42,7 +42,7 @@ class Cluster(harness.Cluster):
     """Serves every protocol, and starts with as few open files as a login shell allows."""
 
     def __init__(self, workers=1, cores=2, masters=1, options=()):
-        self.port = {name: free_ports(masters) for name in ("zookeeper", "etcd", "consul", "spark", "ui")}
+        self.port = {name: free_ports(masters) for name in ("zookeeper", "etcd", "consul", "spark", "thrift", "ui")}
         ports = [f"--{name}-port={port}" for name, port in self.port.items()]
         super().__init__(workers, cores, options=[f"--masters={masters}", *ports, *options])
         self.sockets = contextlib.ExitStack()

@@ -235,7 +235,8 @@ static int start(const struct ei_cli *c, const char *host) {
                                            {"memory", "memory-per-worker"},
                                            {"port", "port"},
                                            {"gateway-port", "gateway-port"},
-                                           {"spark-port", "spark-port"}};
+                                           {"spark-port", "spark-port"},
+                                           {"thrift-port", "thrift-port"}};
     struct ei_cli_given given[EI_ARRAY_LEN(NAMES)];
     struct ei_cli *up = ei_calloc(1, sizeof *up);
     *up = (struct ei_cli){

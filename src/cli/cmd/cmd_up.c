@@ -54,6 +54,7 @@ static const struct setting SETTINGS[] = {
     {"consul-dns-port", "--master-arg", "consul-dns-port", SETTING_PORTS},
     {"gateway-port", "--gateway-port", NULL, SETTING_PORT},
     {"spark-port", "--spark-port", NULL, SETTING_SPARK},
+    {"thrift-port", "--thrift-port", NULL, SETTING_PORT},
 };
 
 struct argument_list {
@@ -150,6 +151,7 @@ static void show_ports(const char *title, const char *first, size_t masters) {
 }
 
 void ei_up_show_addresses(const struct ei_cli *c, const struct ei_cluster_address *a) {
+    const char *thrift = ei_cli_get(c, "thrift-port");
     const char *address = a->spark;
     (void)printf("web page       %s#token=%s\n", a->ui, a->token);
     const char *port = ei_cli_get(c, "spark-port");
@@ -159,6 +161,8 @@ void ei_up_show_addresses(const struct ei_cli *c, const struct ei_cluster_addres
         (void)printf(
             "PySpark        disabled: port %s is in use; choose another with --spark-port N\n",
             port != NULL ? port : "15002");
+    if (thrift != NULL && strtol(thrift, NULL, 10) != 0)
+        (void)printf("JDBC           jdbc:hive2://localhost:%s\n", thrift);
 }
 
 static int start(struct ei_cli *c, const struct ei_local_options *o, const struct ei_config *s) {

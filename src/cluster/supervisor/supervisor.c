@@ -101,6 +101,8 @@ static int start_child(struct supervisor *s, struct child *c, struct ei_error *e
     add_argument(argv, &n, "--data-dir", dir);
     add_argument(argv, &n, "--listen", listen);
     add_argument(argv, &n, "--ready-fd", "3");
+    if (s->thrift_port != NULL && strcmp(c->role, "gateway") == 0)
+        add_argument(argv, &n, "--thrift-port", s->thrift_port);
     bool is_master = strcmp(c->role, "master") == 0;
     if (is_master) {
         /* One that lost its directory must not begin a second cluster beside the others. */
@@ -570,6 +572,9 @@ static int set_option(struct supervisor *s, int option, char *value) {
     case 's':
         s->spark_port = value;
         break;
+    case 'T':
+        s->thrift_port = value;
+        break;
     case 'W':
         if (s->worker_arg_count < ARGS_MAX)
             s->worker_args[s->worker_arg_count++] = value;
@@ -596,6 +601,7 @@ int ei_supervisor_main(int argc, char **argv) {
         {"ready-fd", required_argument, NULL, 'r'},
         {"throw-away", no_argument, NULL, 't'},
         {"spark-port", required_argument, NULL, 's'},
+        {"thrift-port", required_argument, NULL, 'T'},
         {"worker-arg", required_argument, NULL, 'W'},
         {"master-arg", required_argument, NULL, 'M'},
         {"host", required_argument, NULL, 'h'},

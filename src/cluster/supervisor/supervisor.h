@@ -36,7 +36,8 @@ struct supervisor {
     uint64_t memory_bytes;
     const char *worker_args[ARGS_MAX], *master_args[ARGS_MAX]; /* handed on as they are */
     size_t worker_arg_count, master_arg_count;
-    const char *spark_port; /* that the gateway is to open, or NULL */
+    const char *spark_port;  /* that the gateway is to open, or NULL */
+    const char *thrift_port; /* likewise */
     bool throw_away;
     int up_fd; /* the waiting `eider up`, -1 once told */
     int lock_fd, signal_fd;

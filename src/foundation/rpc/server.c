@@ -69,10 +69,10 @@ static void on_gone(void *data) {
     free_if_done(s);
 }
 
-/* Who speaks this protocol; NULL: nobody. */
+/* Who speaks this protocol; NULL: nobody. With `http2` and `any_http`, guests may speak any. */
 static struct ei_stream_acceptor *others(const struct ei_server_options *o, enum ei_alpn alpn,
                                          bool tls) {
-    if (o->http2 && tls && alpn != EI_ALPN_HTTP2)
+    if (o->http2 && !o->any_http && tls && alpn != EI_ALPN_HTTP2)
         return NULL;
     if (alpn == EI_ALPN_RELAY)
         return o->relayed;
@@ -151,8 +151,8 @@ static void on_connection(uv_stream_t *listener, int status) {
     s->half_open_count++;
     ei_link_append(&s->half_open, &g->link);
     bool plain = s->options.plain_http;
-    enum ei_alpn alpn = s->options.http2          ? EI_ALPN_HTTP2
-                        : s->options.any_http     ? EI_ALPN_ANY_HTTP
+    enum ei_alpn alpn = s->options.any_http       ? EI_ALPN_ANY_HTTP
+                        : s->options.http2        ? EI_ALPN_HTTP2
                         : s->options.http != NULL ? EI_ALPN_HTTP
                                                   : EI_ALPN_EIDER;
     g->stream = ei_stream_accept(listener, plain ? NULL : s->options.tls, alpn, &GUEST_EVENTS, g);

@@ -1,5 +1,6 @@
 /* VALUES, range() and the other table functions. */
 #include "spark/analyze/internal.h"
+#include "spark/keywords.h"
 #include "spark/io/snapshots.h"
 #include "spark/udf/udf.h"
 
@@ -106,6 +107,18 @@ static const struct ei_rel *range_of(struct ei_compiler *c, struct ei_exprs args
 
 /* ---- table functions ---- */
 
+static const struct ei_rel *keywords(struct ei_compiler *c) {
+    struct ei_rel *values = ei_rel_new(c, EI_REL_VALUES, NULL);
+    struct ei_strings names = ei_strings_of(c, "keyword");
+    EI_APPEND(c, &names, "reserved");
+    for (const char *p = ei_spark_keywords; *p != '\0'; p += strcspn(p, ","), p += *p == ',') {
+        const char *word = ei_arena_strndup(c->arena, p, strcspn(p, ","));
+        EI_APPEND(c, &values->values,
+                  EI_EXPRS(c, ei_literal_string(c, word), ei_literal_bool(c, false)));
+    }
+    return ei_analyze(c, ei_rel_alias(c, values, NULL, names));
+}
+
 int ei_apply_table_function(struct ei_compiler *c, const struct ei_expr *call,
                             const struct ei_rel *left, bool outer, const struct ei_rel **out) {
     if (call->kind == EI_EXPR_CALL && (call = ei_udf_registered(c, call, true)) == NULL)
@@ -140,6 +153,9 @@ const struct ei_rel *ei_analyze_table_function(struct ei_compiler *c, const stru
         return NULL;
     if (call->call.qualifier.count == 0 && strcasecmp(call->call.name, "range") == 0)
         return range_of(c, call->args);
+    if (call->call.qualifier.count == 0 && strcasecmp(call->call.name, "sql_keywords") == 0 &&
+        call->args.count == 0)
+        return keywords(c);
     if ((rc = ei_lookup_table_function(c, call, &input)) != 1 ||
         (rc = ei_read_table_changes(c, call, &input)) != 1)
         return rc == 0 ? input : NULL;

@@ -69,13 +69,17 @@ void ei_deeds_note(struct ei_http_request *r, uint64_t job, const char *text) {
     free(note);
 }
 
-void ei_deeds_spark(void *data, const struct ei_spark_told *told) {
+void ei_deeds_statement(struct ei_gateway *g, const char *protocol, const char *call,
+                        const struct ei_spark_told *told) {
     char *text = ei_deeds_sql(told->sql);
     char *note =
         told->job != 0 ? ei_asprintf("job %" PRIu64 ": %s", told->job, text) : ei_strdup(text);
-    const struct ei_http_deed deed = {told->user,    told->from, "Spark",
-                                      "ExecutePlan", note,       told->status};
-    ei_deeds_add(data, &deed);
+    const struct ei_http_deed deed = {told->user, told->from, protocol, call, note, told->status};
+    ei_deeds_add(g, &deed);
     free(note);
     free(text);
+}
+
+void ei_deeds_spark(void *data, const struct ei_spark_told *told) {
+    ei_deeds_statement(data, "Spark", "ExecutePlan", told);
 }

@@ -10,6 +10,7 @@
  *     programs.c   JSON -> JobSpec;  records.c  steps of MapReduce;  sending.c  their way to the
  * master task_link.c  a task's worker, its input, signals;  task_log.c  what it printed
  *   spark/       programs of PySpark
+ *   thrift/      BI tools, over HiveServer2's protocol
  */
 #ifndef EIDER_GATEWAY_INTERNAL_H
 #define EIDER_GATEWAY_INTERNAL_H
@@ -59,6 +60,8 @@ struct ei_gateway {
     int ready_fd;
     const char *spark_port; /* NULL: nobody is served there */
     struct ei_spark_door *spark;
+    const char *thrift_port; /* or NULL */
+    struct ei_thrift_server *thrift;
     struct ei_gateway_stream *streams; /* of the cluster, that it runs */
     bool takes_streams, told_streams;  /* the master; it has heard of some */
     /* programs */
@@ -92,6 +95,8 @@ void ei_deeds_note(struct ei_http_request *r, uint64_t job, const char *text); /
 
 /* Of the door for PySpark. */
 struct ei_spark_told;
+void ei_deeds_statement(struct ei_gateway *g, const char *protocol, const char *call,
+                        const struct ei_spark_told *told);
 void ei_deeds_spark(void *data, const struct ei_spark_told *told);
 
 /* ---- rows_json.c ---- */

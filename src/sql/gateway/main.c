@@ -1,6 +1,7 @@
 #include "sql/gateway/gateway.h"
 #include "sql/gateway/internal.h"
 #include "sql/gateway/spark/spark.h"
+#include "sql/gateway/thrift/thrift.h"
 #include "foundation/base/mem.h"
 #include "spark/stored.h"
 #include "foundation/http/metrics.h"
@@ -101,6 +102,7 @@ static void on_stop(uv_signal_t *handle, int signal_number) {
     ei_server_close(g->server);
     ei_server_close(g->near);
     ei_spark_door_stop(g->spark);
+    ei_thrift_stop(g->thrift);
     uv_close((uv_handle_t *)&g->sigterm, NULL);
     uv_close((uv_handle_t *)&g->sigint, NULL);
 }
@@ -162,6 +164,15 @@ static void open_spark(struct ei_gateway *g) {
         ei_log(EI_LOG_WARN, "Spark Connect is disabled: %s", e.text);
 }
 
+static int open_thrift(struct ei_gateway *g, struct ei_error *e) {
+    char *end;
+    long port = strtol(g->thrift_port != NULL ? g->thrift_port : "0", &end, 10);
+    if (*end != '\0' || port < 0 || port > 65535)
+        return ei_fail(e, EI_USAGE, "--thrift-port must be a number from 0 to 65535, not '%s'",
+                       g->thrift_port);
+    return port > 0 ? ei_thrift_open(&g->thrift, g, (int)port, e) : 0;
+}
+
 static const char *unready(void *data) {
     const struct ei_gateway *g = data;
     return g->registered ? NULL : "this gateway has not registered with a master yet";
@@ -191,6 +202,8 @@ static int start(struct ei_gateway *g, struct ei_error *e) {
         rc = open_queries(g, e);
     if (rc == 0)
         open_spark(g);
+    if (rc == 0)
+        rc = open_thrift(g, e);
     free(ca);
     free(cert);
     free(key);
@@ -259,7 +272,7 @@ static const char **text_option(struct ei_gateway *g, struct ei_join_source *fro
     } all[] = {{'n', &g->name},        {'p', &g->pki_dir},        {'d', &g->data_dir},
                {'l', &g->listen},      {'m', &g->master_address}, {'t', &g->tokens},
                {'j', &from->argument}, {'i', &from->file},        {'s', &g->spark_port},
-               {'S', &g->socket_path}};
+               {'S', &g->socket_path}, {'h', &g->thrift_port}};
     for (size_t i = 0; i < EI_ARRAY_LEN(all); i++)
         if (all[i].letter == letter)
             return all[i].text;
@@ -269,13 +282,21 @@ static const char **text_option(struct ei_gateway *g, struct ei_join_source *fro
 /* 0, or the process's exit code. */
 static int parse_options(struct ei_gateway *g, int argc, char **argv) {
     static const struct option OPTIONS[] = {
-        {"name", required_argument, NULL, 'n'},       {"pki-dir", required_argument, NULL, 'p'},
-        {"data-dir", required_argument, NULL, 'd'},   {"listen", required_argument, NULL, 'l'},
-        {"master", required_argument, NULL, 'm'},     {"tokens", required_argument, NULL, 't'},
-        {"tables-dir", required_argument, NULL, 'T'}, {"ready-fd", required_argument, NULL, 'r'},
-        {"log-format", required_argument, NULL, 'f'}, {"join", required_argument, NULL, 'j'},
-        {"join-file", required_argument, NULL, 'i'},  {"spark-port", required_argument, NULL, 's'},
-        {"socket", required_argument, NULL, 'S'},     {NULL, 0, NULL, 0},
+        {"name", required_argument, NULL, 'n'},
+        {"pki-dir", required_argument, NULL, 'p'},
+        {"data-dir", required_argument, NULL, 'd'},
+        {"listen", required_argument, NULL, 'l'},
+        {"master", required_argument, NULL, 'm'},
+        {"tokens", required_argument, NULL, 't'},
+        {"tables-dir", required_argument, NULL, 'T'},
+        {"ready-fd", required_argument, NULL, 'r'},
+        {"log-format", required_argument, NULL, 'f'},
+        {"join", required_argument, NULL, 'j'},
+        {"join-file", required_argument, NULL, 'i'},
+        {"spark-port", required_argument, NULL, 's'},
+        {"socket", required_argument, NULL, 'S'},
+        {"thrift-port", required_argument, NULL, 'h'},
+        {NULL, 0, NULL, 0},
     };
     struct ei_join_source from = {NULL, NULL};
     bool json = false;
@@ -334,6 +355,7 @@ int ei_gateway_main(int argc, char **argv) {
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ei_query_host_close(g.queries);
     ei_spark_door_close(g.spark);
+    ei_thrift_close(g.thrift);
     ei_masters_release(&g.masters);
     ei_map_release(&g.workers);
     ei_deeds_forget(&g);

@@ -8,7 +8,8 @@ gateway_lib = static_library('ei_gateway',
   'spark/config.c', 'spark/door.c', 'spark/job_name.c', 'spark/rows.c', 'spark/run.c', 'spark/stream.c',
   'spark/who.c',
   'spark/clients.c', 'spark/stream_batches.c', 'spark/stream_start.c', 'spark/streams.c', stream_sinks,
+  'thrift/http.c', 'thrift/operations.c', 'thrift/server.c', 'thrift/sessions.c', 'thrift/users.c',
   include_directories: [inc, duckdb_inc],
-  dependencies: [query_dep, http_dep, grpc_dep, spark_session_dep])
+  dependencies: [query_dep, http_dep, grpc_dep, spark_session_dep, hive2_dep])
 gateway_dep = declare_dependency(link_with: gateway_lib, include_directories: inc,
-  dependencies: [query_dep, http_dep, grpc_dep, spark_session_dep])
+  dependencies: [query_dep, http_dep, grpc_dep, spark_session_dep, hive2_dep])

@@ -174,6 +174,8 @@ static int explain(struct ei_spark_operation *op) {
 
 static int compile(struct ei_spark_operation *op) {
     op->ask.catalog = ei_session_catalog(op->statements, &op->arena, &op->cancelled);
+    if (op->request.inspect != NULL)
+        return op->request.inspect(op->data, &op->ask, &op->fail);
     int rc = op->request.goal == EI_SPARK_LEARNT ? ei_spark_learn(op)
                                                  : ei_spark_compile(&op->ask, &op->plan, &op->fail);
     if (rc != 0 || op->error.code != EI_OK)

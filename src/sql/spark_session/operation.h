@@ -31,6 +31,8 @@ struct ei_spark_request {
     bool empty_streams;    /* what it writes gets no rows of streams */
     const char *view;      /* with CHECKED: the name that the relation gets, or NULL */
     const char *job_name;  /* or NULL */
+    /* With SCHEMA, in place of a plan: it reads the catalogs, on the operation's thread. */
+    int (*inspect)(void *data, const struct ei_spark_ask *ask, struct ei_spark_fail *f);
 };
 
 /* All of it is borrowed. After a failure the other members are NULL. */

@@ -16,6 +16,7 @@
 #include "sql/gateway/spark/spark.h"
 #include "foundation/grpc/grpc.h"
 #include "sql/gateway/spark/fields.h"
+#include "sql/gateway/spark/who.h"
 #include "sql/spark_session/artifacts.h"
 #include "sql/spark_session/operation.h"
 
@@ -49,7 +50,6 @@ struct ei_spark_door {
 };
 
 /* who.c */
-bool ei_spark_is_own(const struct ei_stream *s, int server);
 int ei_spark_admit(const struct ei_spark_door *d, bool own, const char *ticket,
                    struct ei_grpc_caller *out, struct ei_spark_fail *f);
 /* clients.c */
