@@ -161,10 +161,31 @@ static void put_pair(struct ei_buf *info, const char *key, const char *value) {
     ei_pb_put_message(info, 3, &pair);
 }
 
-/* By this Python finds its class. */
-static void put_info(const struct ei_spark_fail *f, struct ei_buf *status) {
+#define SPARK_EXCEPTION "org.apache.spark.SparkException"
+
+/* Given a condition, the JVM client builds the text of most classes anew, from Spark's template and
+ * parameters that Eider does not have. These classes keep the text if there is no condition, and
+ * SparkException keeps both. */
+static const char *jvm_class(const char *class) {
+    static const char *const KEPT[][2] = {
+        {".sql.AnalysisException", EI_ANALYSIS_CLASS},
+        {"ParseException", EI_ANALYSIS_CLASS},
+        {"ArithmeticException", "java.lang.ArithmeticException"},
+        {"ArrayIndexOutOfBoundsException", "java.lang.ArrayIndexOutOfBoundsException"},
+        {"DateTimeException", "java.time.DateTimeException"},
+        {"IllegalArgumentException", "java.lang.IllegalArgumentException"},
+        {"NumberFormatException", "java.lang.NumberFormatException"},
+        {"UnsupportedOperationException", "java.lang.UnsupportedOperationException"}};
+    for (size_t i = 0; i < EI_ARRAY_LEN(KEPT); i++)
+        if (strstr(class, KEPT[i][0]) != NULL)
+            return KEPT[i][1];
+    return SPARK_EXCEPTION;
+}
+
+/* By this a client finds its class. */
+static void put_info(const struct ei_spark_fail *f, bool jvm, struct ei_buf *status) {
     struct ei_buf any = {0}, info = {0}, classes = {0};
-    const char *class = CLASSES[f->condition];
+    const char *class = jvm ? jvm_class(CLASSES[f->condition]) : CLASSES[f->condition];
     ei_pb_put_text(&info, 1, class);
     ei_pb_put_text(&info, 2, "org.apache.spark");
     /* The client knows the class that Spark's own one is a kind of. */
@@ -173,7 +194,8 @@ static void put_info(const struct ei_spark_fail *f, struct ei_buf *status) {
                             : "";
     ei_buf_printf(&classes, "[\"%s\"%s]", class, known);
     put_pair(&info, "classes", classes.data);
-    put_pair(&info, "errorClass", name_of(f));
+    if (!jvm || strcmp(class, SPARK_EXCEPTION) == 0)
+        put_pair(&info, "errorClass", name_of(f));
     put_pair(&info, "sqlState", state_of(f));
     put_pair(&info, "messageParameters", "{}");
     ei_pb_put_text(&any, 1, "type.googleapis.com/google.rpc.ErrorInfo");
@@ -182,12 +204,20 @@ static void put_info(const struct ei_spark_fail *f, struct ei_buf *status) {
     ei_buf_release(&classes);
 }
 
-void ei_spark_fail_details(const struct ei_spark_fail *f, struct ei_buf *out) {
+static void put_details(const struct ei_spark_fail *f, bool jvm, struct ei_buf *out) {
     struct ei_buf text = {0};
     ei_spark_fail_message(f, &text);
     ei_pb_put_number(out, 1, ei_spark_fail_status(f));
     ei_pb_put_text(out, 2, text.data);
     if (ei_spark_fail_status(f) == GRPC_INTERNAL)
-        put_info(f, out);
+        put_info(f, jvm, out);
     ei_buf_release(&text);
+}
+
+void ei_spark_fail_details(const struct ei_spark_fail *f, struct ei_buf *out) {
+    put_details(f, false, out);
+}
+
+void ei_spark_fail_details_for_jvm(const struct ei_spark_fail *f, struct ei_buf *out) {
+    put_details(f, true, out);
 }

@@ -34,7 +34,7 @@ struct ei_grpc_call {
     struct ei_grpc_caller caller;
     struct ei_buf in, out;
     size_t sent; /* of `out` */
-    bool answered, ended, slow;
+    bool answered, ended, slow, from_java;
     struct ei_buf status, message, details; /* the trailers */
     void (*drained)(void *data);
     void (*gone)(void *data);
@@ -186,6 +186,8 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
                     (name_len == 5 && memcmp(name, "token", 5) == 0);
     if (call != NULL && is_token && call->ticket == NULL)
         call->ticket = ei_strndup((const char *)value, EI_MIN(len, TICKET_BYTES));
+    if (call != NULL && name_len == 10 && memcmp(name, "user-agent", 10) == 0)
+        call->from_java = memmem(value, len, "grpc-java", strlen("grpc-java")) != NULL;
     if (call != NULL && name_len == 5 && memcmp(name, ":path", 5) == 0)
         (void)snprintf(call->path, sizeof call->path, "%.*s", (int)len, (const char *)value);
     return 0;
@@ -278,6 +280,10 @@ const struct ei_grpc_caller *ei_grpc_caller(const struct ei_grpc_call *c) {
 
 const char *ei_grpc_path(const struct ei_grpc_call *c) {
     return c->path;
+}
+
+bool ei_grpc_from_java(const struct ei_grpc_call *c) {
+    return c->from_java;
 }
 
 struct ei_stream *ei_grpc_stream(const struct ei_grpc_call *c) {

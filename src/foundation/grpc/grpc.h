@@ -61,6 +61,7 @@ struct ei_grpc_service {
 void ei_grpc_init(struct ei_grpc_service *s);
 const struct ei_grpc_caller *ei_grpc_caller(const struct ei_grpc_call *c);
 const char *ei_grpc_path(const struct ei_grpc_call *c);
+bool ei_grpc_from_java(const struct ei_grpc_call *c); /* by its user agent */
 struct ei_stream *ei_grpc_stream(const struct ei_grpc_call *c);
 
 /* For a call that is not ended at once. `drained` may be NULL. */

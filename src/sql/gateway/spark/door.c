@@ -3,6 +3,7 @@
 #include "sql/gateway/spark/streams.h"
 #include "foundation/os/os.h"
 #include "foundation/os/time_scale.h"
+#include "spark/fail_clients.h"
 #include "spark/settings/settings.h"
 
 #include <stdlib.h>
@@ -22,7 +23,7 @@ void ei_spark_call_end(struct ei_grpc_call *c, const struct ei_spark_fail *f) {
         return;
     }
     ei_spark_fail_message(f, &text);
-    ei_spark_fail_details(f, &details);
+    (ei_grpc_from_java(c) ? ei_spark_fail_details_for_jvm : ei_spark_fail_details)(f, &details);
     const uint8_t *at = (const uint8_t *)details.data;
     ei_grpc_end(
         c, &(struct ei_grpc_status){ei_spark_fail_status(f), text.data, {at, at + details.len}});
