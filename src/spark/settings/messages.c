@@ -385,7 +385,7 @@ static const struct message MESSAGES[] = {
     MESSAGE(IsCached, HONOURED(1, table_name)),
     MESSAGE(Join, NESTED(1, left, Relation), NESTED(2, right, Relation),
         NESTED(3, join_condition, Expression), HONOURED(4, join_type), HONOURED(5, using_columns),
-        HARMLESS(6, join_data_type)),
+        REFUSED(6, join_data_type)),
     MESSAGE(LateralJoin, NESTED(1, left, Relation), NESTED(2, right, Relation),
         NESTED(3, join_condition, Expression), HONOURED(4, join_type)),
     MESSAGE(Limit, NESTED(1, input, Relation), HONOURED(2, limit)),

@@ -68,6 +68,7 @@ static const struct setting SETTINGS[] = {
     ONE_OF(SQL "variable.substitute", "true", "false"),
     ONE_OF(SQL "analyzer.failAmbiguousSelfJoin", "true", "false"),
     HONOURED(SQL "cteRecursionLevelLimit", "100"),
+    HONOURED(SQL "thriftServer.queryTimeout", NULL),
     HONOURED(SQL "pivotMaxValues", "10000"),
     HONOURED(SQL "transposeMaxValues", "500"),
     ONE_OF("spark.hadoop.mapreduce.fileoutputcommitter.marksuccessfuljobs", "true", "false"),
@@ -106,6 +107,7 @@ static const struct setting SETTINGS[] = {
     /* Eider implements one behaviour. */
     ONLY("spark.connect.session.planCompression.threshold", "-1", ""),
     ONLY(SQL "ansi.enforceReservedKeywords", "false", ""),
+    ONLY(SQL "hive.thriftServer.singleSession", "false", ""),
     ONLY(SQL "ansi.relationPrecedence", "false", ""),
     ONLY(SQL "avro.datetimeRebaseModeInRead", "CORRECTED", "EXCEPTION"),
     ONLY(SQL "avro.datetimeRebaseModeInWrite", "CORRECTED", "EXCEPTION"),
