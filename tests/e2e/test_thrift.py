@@ -75,8 +75,8 @@ def test_answers_are_those_of_spark():
 
 
 def test_transports_and_tokens():
-    _, token = CLUSTER.person("anna")
     reader = CLUSTER.add_tokens({"rita": "read"})["rita"]
+    _, token = CLUSTER.person("anna")  # which waits until the gateway knows both
     owner = pwd.getpwuid(os.geteuid()).pw_name
     assert [user_of(c) for c in (connect(), connect(auth="NOSASL"), over_http())] == [owner] * 3
     for way in connect, over_http, over_tls, lambda t: over_http(t, tls=True):
