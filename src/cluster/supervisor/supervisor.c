@@ -73,6 +73,8 @@ static int make_exchanges(const struct supervisor *s, struct ei_error *e) {
 /* A gateway that starts again takes the port that its clients know. */
 static void add_doors(const struct supervisor *s, struct child *c, const char **argv, size_t *n) {
     add_argument(argv, n, "--socket", s->socket_path);
+    if (s->thrift_port != NULL)
+        add_argument(argv, n, "--thrift-port", s->thrift_port);
     if (c->spark_port != 0)
         (void)snprintf(c->spark_argument, sizeof c->spark_argument, "%d", c->spark_port);
     if (s->spark_port != NULL)
@@ -101,8 +103,6 @@ static int start_child(struct supervisor *s, struct child *c, struct ei_error *e
     add_argument(argv, &n, "--data-dir", dir);
     add_argument(argv, &n, "--listen", listen);
     add_argument(argv, &n, "--ready-fd", "3");
-    if (s->thrift_port != NULL && strcmp(c->role, "gateway") == 0)
-        add_argument(argv, &n, "--thrift-port", s->thrift_port);
     bool is_master = strcmp(c->role, "master") == 0;
     if (is_master) {
         /* One that lost its directory must not begin a second cluster beside the others. */
