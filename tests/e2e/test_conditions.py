@@ -20,6 +20,8 @@ def test_conditions_reach_the_client():
     for sql, condition, sqlstate in (
             ("SELECT 1 +", "INVALID_SQL.SYNTAX", "42601"),
             ("FROM nowhere", "TABLE_OR_VIEW_NOT_FOUND", "42P01"),
+            ("DROP TABLE nowhere", "TABLE_OR_VIEW_NOT_FOUND", "42P01"),
+            ("INSERT INTO words VALUES ('one')", "INSERT_COLUMN_ARITY_MISMATCH", "21S01"),
             ("CREATE TABLE words AS SELECT 1 AS n", "TABLE_OR_VIEW_ALREADY_EXISTS", "42P07"),
             ("SELECT word::INTEGER FROM words", "CAST_INVALID_INPUT", "22018"),
             ("SELECT most + most FROM words", "ARITHMETIC_OVERFLOW", "22003"),

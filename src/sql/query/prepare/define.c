@@ -206,8 +206,8 @@ static int drop(const struct ei_prepare_input *in, const struct ei_statement *s,
         return ei_fail(e, EI_INVALID, "%s is a %s: use DROP %s", there->key,
                        view ? "view" : "table", view ? "VIEW" : "TABLE");
     if (there == NULL && !s->if_exists)
-        return ei_fail(e, EI_NOT_FOUND, "there is no %s \"%s\"", wants_view ? "view" : "table",
-                       s->name);
+        return ei_fail_as(e, EI_NOT_FOUND, EI_CONDITION_TABLE, "there is no %s \"%s\"",
+                          wants_view ? "view" : "table", s->name);
     out->has_rows = there == NULL;
     out->change.if_exists = s->if_exists;
     out->change.purge = s->cascade;

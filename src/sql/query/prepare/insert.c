@@ -4,6 +4,7 @@
 #include "sql/query/prepare/own_files.h"
 #include "sql/query/prepare/transaction.h"
 #include "storage/text/sql.h"
+#include "foundation/base/condition.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -127,9 +128,9 @@ static int map_columns(struct ei_arena *a, const struct ei_statement *s,
     const struct ei_strings listed = s->insert.columns;
     size_t wanted = listed.count > 0 ? listed.count : d->columns.count;
     if (!s->insert.by_name && query->count != wanted)
-        return ei_fail(e, EI_INVALID,
-                       "INSERT INTO %s: the query has %zu columns, but %zu are needed", s->name,
-                       query->count, wanted);
+        return ei_fail_as(e, EI_INVALID, EI_CONDITION_ARITY,
+                          "INSERT INTO %s: the query has %zu columns, but %zu are needed", s->name,
+                          query->count, wanted);
     for (size_t i = 0; i < query->count; i++) {
         const char *name = s->insert.by_name  ? query->columns[i].name
                            : listed.count > 0 ? listed.items[i]
