@@ -15,7 +15,7 @@ PREFIXES = {"": "", "SQL ": "spark.sql.", "DELTA ": "spark.databricks.delta."}
 FIELD = re.compile(r'(HONOURED|NESTED|HARMLESS|REFUSED|ONLY)\(\d+,\s*(\w+)(?:,\s*"?([\w.]+)"?)?\)')
 OPTION = re.compile(r'^ +(HONOURED|HARMLESS|ONLY)\("([^"]+)", ([A-Z |]+), (\w+)(?:, "([^"]*)")?\)', re.M)
 RULE = re.compile(r'^ +(?:HARMLESS\(|AFFECTS\((\w+), )"([^"]+)"(?:, "([^"]*)")?\)', re.M)
-USES = {"S3": "Paths in S3", "NO_SCHEME": "Paths without a scheme", "READ": "Reading files",
+USES = {"S3": "Paths in S3, unless it is honoured", "NO_SCHEME": "Paths without a scheme", "READ": "Reading files",
         "READ_RDD": "Reading an RDD", "READ_AVRO": "Reading Avro", "WRITE": "Writing files",
         "WRITE_TEXT": "Writing text, CSV, JSON or an RDD without naming a codec", "WRITE_RDD": "Saving an RDD",
         "WRITE_PARQUET": "Writing Parquet", "CATALOG": "Tables and permanent views"}
@@ -52,8 +52,8 @@ HADOOP = """
 These are always stored, with or without the prefix `spark.hadoop.`, also through `hadoopConfiguration()`. A read or
 write that one of them would change fails before it begins, and the error names the setting.
 
-S3 is used with [the cluster's endpoint and keys](object-stores.md#credentials-and-endpoints), so `fs.s3a.endpoint` and
-`fs.s3a.access.key` are accepted only if they equal those. `fs.s3a.bucket.NAME.*` concerns only that bucket.
+The [settings of object stores](object-stores.md#settings-of-a-session), such as `fs.s3a.endpoint` and
+`fs.s3a.access.key`, are honoured. `fs.s3a.bucket.NAME.*` concerns only that bucket.
 
 | Setting | What is refused | Unless its value is |
 | --- | --- | --- |"""

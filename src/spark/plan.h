@@ -156,7 +156,6 @@ struct ei_spark_ask {
     bool named;       /* the statement's columns have Spark's names, not ids */
     /* The session's, for ei_spark_setting_value(); NULL: the defaults. */
     const struct ei_map *settings;
-    struct ei_s3_identity s3;
     const struct ei_file_clock *clock; /* in the session's time zone; NULL: UTC */
     const struct ei_map *objects; /* the session's variables and SQL functions, as text; or NULL */
 };

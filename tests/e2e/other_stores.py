@@ -18,6 +18,8 @@ from xml.sax.saxutils import escape
 
 KEY, SECRET, REGION, BUCKET, PAGE = "AKEXAMPLE", "a/secret+key", "eu-north-1", "bucket", 3
 WEB = "/webhdfs/v1"
+# A client that falls back on a cloud's own address gets no further than this proxy, which is a closed port.
+STAY_HERE = {"http_proxy": "http://127.0.0.1:1", "https_proxy": "http://127.0.0.1:1", "no_proxy": "127.0.0.1,localhost"}
 # status None: the connection is closed. applied: the request takes effect all the same.
 Fault = collections.namedtuple("Fault", "status body applied headers", defaults=("", False, {}))
 
@@ -84,17 +86,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     do_HEAD = do_PUT = do_POST = do_DELETE = do_GET
 
-    def check_signature(self, path, query, body):
+    def check_signature(self, path, query, body, service="s3"):
         given = re.match(r".*Credential=(\w+)/([^,]+),SignedHeaders=([^,]+),Signature=(\w+)",
                          self.headers.get("Authorization", ""))
-        if not given or given[1] != KEY:
+        if not given or given[1] not in self.server.secrets:
             return "AccessDenied"
         pairs = sorted(f"{name}={urllib.parse.quote(value, safe='')}" for name, value in query.items())
         request = "\n".join([self.command, urllib.parse.quote(path), "&".join(pairs),
                              *(f"{name}:{self.headers[name]}" for name in sorted(given[3].split(";"))), "", given[3],
                              hashlib.sha256(body).hexdigest()])
-        now, key = self.headers["x-amz-date"], f"AWS4{SECRET}".encode()
-        scope = [now[:8], REGION, "s3", "aws4_request"]
+        now, key = self.headers["x-amz-date"], f"AWS4{self.server.secrets[given[1]]}".encode()
+        scope = [now[:8], REGION, service, "aws4_request"]
         text = "\n".join(["AWS4-HMAC-SHA256", now, "/".join(scope), hashlib.sha256(request.encode()).hexdigest()])
         for step in [*scope, text]:
             key = hmac.digest(key, step.encode(), "sha256")
@@ -216,8 +218,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class OtherStores(http.server.ThreadingHTTPServer):
     request_queue_size = 64
 
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, handler=Handler):
+        super().__init__(("127.0.0.1", 0), handler)
+        self.secrets = {KEY: SECRET}
         self.objects, self.parts, self.files, self.users = {}, {}, {"/": None}, set()
         self.sent, self.failures, self.lock, self.before = 0, 0, threading.Lock(), lambda _: None
         self.fault, self.times, self.page, self.empty_pages = lambda _: None, {}, PAGE, False

@@ -10,6 +10,7 @@ import zipfile
 
 import harness
 from harness import ROOT, client_python, one_sentence, temporary, wait_until
+from other_stores import KEY, SECRET, OtherStores
 from test_zookeeper import free_port
 
 CLUSTER = None
@@ -222,7 +223,7 @@ def test_docstrings_of_mllib_metrics():
 
 
 SETTINGS = """
-import os
+import os, sys
 from pyspark.sql import SparkSession
 spark = SparkSession.builder.getOrCreate()
 sc, uri = spark.sparkContext, "s3a://bucket/data"
@@ -237,8 +238,14 @@ def refused(name, *actions):
         else:
             raise AssertionError(name)
 
-refused("fs.s3a.endpoint", lambda: sc.textFile(uri), lambda: numbers.saveAsTextFile(uri), lambda: sc.addFile(uri),
+refused("fs.s3a.signers", lambda: sc.textFile(uri), lambda: numbers.saveAsTextFile(uri), lambda: sc.addFile(uri),
         lambda: path.getFileSystem(hadoop).delete(path), lambda: spark.newSession().read.json(uri))
+hadoop.unset("fs.s3a.signers")
+for name, value in zip(("endpoint", "access.key", "secret.key"), sys.argv[1:]):
+    hadoop.set("fs.s3a." + name, value)
+numbers.saveAsTextFile(uri)
+assert sc.textFile(uri).collect() == ["1"] and spark.read.text(uri).count() == 1
+assert path.getFileSystem(hadoop).delete(path, True)
 refused("spark.driver.maxResultSize", numbers.map(lambda _: bytes(2 << 20)).collect)
 wide = spark.range(2000).selectExpr("repeat('x', 1000)")
 assert len(list(wide.toLocalIterator())) == 2000
@@ -253,8 +260,10 @@ print(spark.range(2).rdd.toDF().count())
 
 
 def test_settings_are_honoured_or_refused():
-    done = submit("--conf", "spark.hadoop.fs.s3a.endpoint=http://127.0.0.1:2", "--conf",
-                  "spark.driver.maxResultSize=1m", "app.py", cwd=directory_with(app_py=SETTINGS))
+    store = OtherStores()
+    done = submit("--conf", "spark.hadoop.fs.s3a.signers=a.Signer", "--conf", "spark.driver.maxResultSize=1m",
+                  "--packages", "org.apache.hadoop:hadoop-aws:3.4.1,software.amazon.awssdk:bundle:2.24.6", "app.py",
+                  store.environment["AWS_ENDPOINT_URL"], KEY, SECRET, cwd=directory_with(app_py=SETTINGS))
     assert done.stdout == "2\n", done.stderr
 
 

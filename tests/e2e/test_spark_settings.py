@@ -44,10 +44,10 @@ def test_settings():
     assert spark.conf.get("spark.sql.session.timeZone") == "UTC"
 
 
-def test_another_s3_is_refused_before_any_request():
+def test_an_unknown_setting_of_s3_is_refused_before_any_request():
     from pyspark.ml.feature import Binarizer
-    name, uri, folder = "spark.hadoop.fs.s3a.endpoint", "s3a://bucket/data", temporary()
-    spark = connect(**{name: "http://127.0.0.1:2"})
+    name, uri, folder = "spark.hadoop.fs.s3a.custom.signers", "s3a://bucket/data", temporary()
+    spark = connect(**{name: "a.Signer"})
     spark._active_session.session = spark  # which pyspark.ml uses
     rows, rate = spark.range(3), spark.readStream.format("rate").load()
     rows.write.parquet(folder + "/local")
@@ -61,14 +61,15 @@ def test_another_s3_is_refused_before_any_request():
                    lambda: rate.writeStream.start(uri, checkpointLocation=folder + "/checkpoint"),
                    lambda: rate.writeStream.start(format="noop", checkpointLocation=uri)):
         assert name in error_of(action), error_of(action)
-    spark.conf.set("fs.s3a.bucket.bucket.endpoint", os.environ["AWS_ENDPOINT_URL"] + "/")
-    for other in ("access.key", "bucket.bucket.assumed.role.arn", "server-side-encryption.key"):
+    spark.conf.set("fs.s3a.bucket.bucket.custom.signers", "")
+    assert "in the session" in error_of(spark.read.option("fs.s3a.access.key", "a").parquet(uri).count)
+    for other in ("delegation.token.binding", "bucket.bucket.accesspoint.arn"):
         spark.sql(f"SET `fs.s3a.{other}`=hidden")
         said = error_of(spark.read.parquet(uri).count)
         assert f"fs.s3a.{other}" in said and "hidden" not in said, said
         spark.conf.unset(f"fs.s3a.{other}")
     assert not S3_REQUESTS
-    for other, value in {"access.key": "cluster", "bucket.other.access.key": "x", "path.style.access": "true"}.items():
+    for other, value in {"bucket.other.accesspoint.arn": "x", "path.style.access": "true"}.items():
         spark.conf.set(f"fs.s3a.{other}", value)
     assert "fs.s3a" not in error_of(spark.read.parquet(uri).count) and S3_REQUESTS
 

@@ -11,10 +11,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     char *text = ei_strndup((const char *)data, size);
     json_object_put(ei_s3_parse((const char *)data, size));
 
-    struct ei_s3_keys *keys = ei_calloc(1, sizeof *keys);
-    ei_s3_keys_from_profile(keys, "", text, "a");
-    free(ei_s3_bucket_url(keys, "bucket"));
-    ei_s3_keys_destroy(keys);
+    struct ei_cloud c = {0};
+    struct ei_aws aws = {&c};
+    struct ei_s3_endpoint to = {.region = "us-east-1"};
+    (void)ei_aws_profile(&c.arena, "", text, "a", &aws.profile, NULL);
+    to.url = ei_aws_endpoint(&aws, "s3");
+    (void)ei_s3_bucket_url(&c.arena, &to, "bucket");
+    (void)ei_aws_is_own_endpoint(&c.arena, text, "s3", &to.region);
+    (void)ei_cloud_time_ms(text);
+    (void)ei_cloud_close(&c, 0);
 
     const struct ei_foreign at = {.uri = "s3://b", .prefix = 6};
     struct json_object *marker =

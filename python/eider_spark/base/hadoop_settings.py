@@ -2,16 +2,16 @@
 from __future__ import annotations
 
 import functools
+import json
 import os
 import re
 from typing import Any
 
-from . import cluster, settings
+from . import cluster
 from .errors import JobFailed
 
 PREFIX = "spark.hadoop."
-_VARIABLES = {"access.key": "AWS_ACCESS_KEY_ID", "secret.key": "AWS_SECRET_ACCESS_KEY",
-              "session.token": "AWS_SESSION_TOKEN", "endpoint": "AWS_ENDPOINT_URL_S3"}
+_OF_STORES = re.compile(r"spark\.hadoop\.(fs\.(s3[an]?|gs|azure)|google\.cloud)\.")
 
 
 def among(conf: dict[str, str]) -> dict[str, str]:
@@ -27,13 +27,9 @@ def _ask(given: frozenset[tuple[str, str]], path: str, use: str) -> None:
         raise JobFailed(str(e)) from None
 
 
-def _s3_variables(conf: dict[str, str], bucket: str) -> dict[str, str]:
-    s3 = settings.with_prefix(conf, PREFIX + "fs.s3a.")
-    s3.update(settings.with_prefix(s3, f"bucket.{bucket}."))
-    if s3.get("endpoint") and "://" not in s3["endpoint"]:
-        plain = s3.get("connection.ssl.enabled", "").lower() == "false"
-        s3["endpoint"] = ("http://" if plain else "https://") + s3["endpoint"]
-    return {variable: s3[name] for name, variable in _VARIABLES.items() if s3.get(name)}
+def of_stores(conf: dict[str, str]) -> dict[str, str]:
+    """Those of object stores, by Hadoop's names."""
+    return {key[len(PREFIX):]: value.strip() for key, value in among(conf).items() if _OF_STORES.match(key)}
 
 
 def check(conf: dict[str, str], path: Any, use: str = "path") -> None:
@@ -41,5 +37,4 @@ def check(conf: dict[str, str], path: Any, use: str = "path") -> None:
     given = among(conf)
     if given:
         _ask(frozenset(given.items()), os.fspath(path), use)
-    if s3 := re.match(r"s3[an]?://([^/]*)", os.fspath(path)):  # the driver's own variables may name another store
-        cluster.command_environment = _s3_variables(given, s3[1])
+    cluster.command_environment = {"EIDER_HADOOP_SETTINGS": json.dumps(of_stores(given))}

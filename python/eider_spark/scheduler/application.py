@@ -136,7 +136,7 @@ class Application:
         members = {"name": _shortened(f"{self.conf['spark.app.name']}: {name}" + (f" ({description})" if description
                                                                                   else "")),
                    "queue": None if isinstance(self.cluster, engine.Private) else self.conf.get("spark.yarn.queue"),
-                   "max_cores": self.max_cores()}
+                   "max_cores": self.max_cores(), "hadoop": hadoop_settings.of_stores(self.conf)}
         return {key: value for key, value in members.items() if value}
 
     def _cpus(self, stage: Stage) -> int:

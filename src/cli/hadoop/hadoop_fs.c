@@ -4,6 +4,7 @@
 #include "cli/hadoop/hadoop.h"
 
 #include "foundation/base/mem.h"
+#include "storage/files/grants.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -286,24 +287,15 @@ static int read_options(struct ei_fs *f, int argc, char **argv) {
     return 0;
 }
 
-static int take_s3_setting(void *data, const char *name, const char *value, struct ei_error *e) {
-    static const char *const VARIABLES[][2] = {{"fs.s3a.access.key", "AWS_ACCESS_KEY_ID"},
-                                               {"fs.s3a.secret.key", "AWS_SECRET_ACCESS_KEY"},
-                                               {"fs.s3a.session.token", "AWS_SESSION_TOKEN"},
-                                               {"fs.s3a.endpoint", "AWS_ENDPOINT_URL_S3"},
-                                               {"fs.s3a.endpoint.region", "AWS_REGION"}};
-    for (size_t i = 0; i < EI_ARRAY_LEN(VARIABLES); i++)
-        if (strcmp(name, VARIABLES[i][0]) == 0)
-            (void)setenv(VARIABLES[i][1], value, true);
-    if (strcmp(name, "fs.s3a.path.style.access") == 0 && strcasecmp(value, "true") == 0)
-        (void)setenv("EIDER_S3_ADDRESSING_STYLE", "path", true);
+static int take_store_setting(void *data, const char *name, const char *value, struct ei_error *e) {
+    ei_store_grant_to_command(name, value);
     return 0;
 }
 
 static int take_setting(void *data, const char *name, const char *value, struct ei_error *e) {
     struct ei_fs *f = data;
     long number = strtol(value, NULL, 10);
-    (void)take_s3_setting(f, name, value, e);
+    (void)take_store_setting(f, name, value, e);
     if (strcmp(name, "fs.trash.interval") == 0)
         f->no_trash = number == 0;
     if (strcmp(name, "fs.trash.interval") == 0 && f->store.replicated != NULL)
@@ -330,7 +322,7 @@ static int open_stores(struct ei_cli *c, struct ei_fs *f) {
 static int run(struct ei_fs *f, int argc, char **argv) {
     int words = 0;
     if (f->store.replicated == NULL)
-        (void)ei_hadoop_site(take_s3_setting, f, &f->e);
+        (void)ei_hadoop_site(take_store_setting, f, &f->e);
     if ((f->store.replicated != NULL && ei_hadoop_site(take_setting, f, &f->e) != 0) ||
         ei_hadoop_generic(argc, argv, take_setting, f, &words, &f->e) != 0) {
         (void)fprintf(stderr, "fs: %s\n", f->e.text);

@@ -58,7 +58,7 @@ int ei_mapreduce_place_names(struct ei_mapreduce *m, const struct ei_cluster_add
     int rc = 0;
     for (size_t i = 0; rc == 0 && i <= m->input_count; i++) {
         char **name = i < m->input_count ? &m->inputs[i] : &m->output;
-        if (*name == NULL || **name == '/' || ei_is_s3_uri(*name) ||
+        if (*name == NULL || **name == '/' || ei_is_object_uri(*name) ||
             (s->root == NULL && (rc = ei_store_open(s, a, e)) != 0))
             continue;
         char *place = ei_store_place(s, *name, e);

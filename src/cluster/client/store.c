@@ -150,7 +150,7 @@ bool ei_store_is_foreign(const struct ei_store *s, const char *name) {
     if (s->far == NULL || !ei_is_foreign_uri(name))
         return false;
     const char *host = strstr(name, "://") + 3, *at = memrchr(host, '@', strcspn(host, "/"));
-    return ei_is_s3_uri(name) || s->replicated != NULL ||
+    return ei_is_object_uri(name) || s->replicated != NULL ||
            !ei_store_knows_host(s, at != NULL ? at + 1 : host);
 }
 

@@ -14,6 +14,7 @@ struct delivery {
     struct attempt *attempt; /* NULL: it is gone */
     struct ei_far_output output;
     char *user;
+    uint64_t session;
     bool super, under_way, failed;
     Eider__V1__TaskEvent *event; /* of the task, once it has ended */
     struct ei_error error;
@@ -31,8 +32,10 @@ static void release(struct delivery *d) {
 
 static void run(struct errand *x) {
     struct delivery *d = (struct delivery *)x;
-    struct ei_far *f = ei_agent_take(x->w->agent, (struct ei_agent_user){d->user, d->super}),
-                  *own = ei_agent_take(x->w->agent, (struct ei_agent_user){d->user, true});
+    struct ei_far *f = ei_agent_take(x->w->agent,
+                                     (struct ei_agent_user){d->user, d->super, d->session}),
+                  *own =
+                      ei_agent_take(x->w->agent, (struct ei_agent_user){d->user, true, d->session});
     int rc = d->event == NULL ? ei_far_output_check(f, own, &d->output, &d->error)
                               : ei_far_output_send(f, own, &d->output, &d->error);
     d->failed = ei_agent_give(f, ei_agent_give(own, rc)) != 0;
@@ -89,6 +92,7 @@ void ei_delivery_plan(struct worker *w, struct attempt *a) {
                             .attempt = a->id.attempt,
                             .parts = r != NULL ? r->parts : 0},
                            ei_strdup(a->stage->job->user),
+                           a->stage->session,
                            c != NULL && c->superuser};
     (void)snprintf(d->output.part_suffix, sizeof d->output.part_suffix, "%s",
                    r != NULL ? r->part_suffix : "");

@@ -177,8 +177,8 @@ void ei_worker_inputs_find(struct worker *w, struct attempt *a) {
     struct ei_error e;
     int64_t n = count_inputs(a->stage, &e);
     const char *keys = a->stage->spec->storage_credentials;
-    if (n < 0 ||
-        (keys[0] != '\0' && ei_storage_keys_use_sealed(a->stage->job->user, keys, &e) != 0)) {
+    if (n < 0 || (keys[0] != '\0' && ei_storage_keys_use_sealed(a->stage->job->user, keys,
+                                                                &a->stage->session, &e) != 0)) {
         ei_worker_attempt_failed(w, a, &e, true);
         return;
     }

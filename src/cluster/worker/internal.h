@@ -72,6 +72,7 @@ struct stage {
     uint32_t generation;              /* of `sources` */
     Eider__V1__StageSpec *spec;       /* owned; NULL until the master sent it */
     Eider__V1__StageOnWorker *source; /* owned; where the exchanges lie; NULL until sent */
+    uint64_t session;                 /* whose settings count at object stores; 0: none */
 };
 
 struct input {         /* the output of one producer task that an attempt reads */

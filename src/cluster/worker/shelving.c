@@ -2,7 +2,7 @@
  * it ends. */
 #include "foundation/base/mem.h"
 #include "foundation/wire/probe.h"
-#include "storage/files/shelf.h"
+#include "storage/files/shelf_fill.h"
 #include "storage/text/mentions.h"
 #include "cluster/worker/errands.h"
 #include "foundation/wire/input.h"
@@ -13,6 +13,7 @@ struct shelving {
     struct errand errand;
     struct attempt *attempt; /* NULL: it is gone */
     char *user;
+    uint64_t session;
     struct ei_shelf_want *wants; /* their paths are owned */
     size_t count, capacity;
     struct ei_map *unread; /* one for each table */
@@ -99,7 +100,8 @@ static void release(struct shelving *s) {
 
 static void fetch(struct errand *x) {
     struct shelving *s = (struct shelving *)x;
-    s->failed = ei_shelf_fill(x->w->shelf, s->user, s->wants, s->count, &s->error) != 0;
+    s->failed = ei_shelf_fill(x->w->shelf, (struct ei_agent_user){s->user, .session = s->session},
+                              s->wants, s->count, &s->error) != 0;
 }
 
 static void fetched(struct errand *x) {
@@ -122,6 +124,7 @@ void ei_worker_shelve(struct worker *w, struct attempt *a) {
     *s = (struct shelving){{w, fetch, fetched},
                            a,
                            ei_strdup(a->stage->job->user),
+                           a->stage->session,
                            .unread = ei_calloc(spec->n_whole_splits + 1, sizeof *s->unread)};
     for (size_t i = 0; i < spec->n_tables; i++)
         split = strcmp(spec->tables[i]->name, spec->split_table) == 0 ? spec->tables[i] : split;

@@ -10,6 +10,7 @@ base_lib = static_library('ei_base',
   'mem.c',
   'base64.c',
   'size.c',
+  'uri.c',
   'utf8.c',
   include_directories: inc, dependencies: [])
 base_dep = declare_dependency(link_with: base_lib, include_directories: inc, dependencies: [])

@@ -3,6 +3,8 @@
 #ifndef EIDER_MODEL_SHELF_H
 #define EIDER_MODEL_SHELF_H
 
+#include "foundation/base/uri.h"
+
 #include <stdbool.h>
 #include <string.h>
 #include <strings.h>
@@ -20,15 +22,6 @@
 
 static inline bool ei_is_store_uri(const char *path) {
     return strncasecmp(path, "hdfs:/", 6) == 0;
-}
-
-static inline bool ei_is_s3_uri(const char *path) {
-    return strncasecmp(path, "s3://", 5) == 0 || strncasecmp(path, "s3a://", 6) == 0;
-}
-
-static inline bool ei_is_foreign_uri(const char *path) {
-    return ei_is_s3_uri(path) || strncasecmp(path, "webhdfs://", 10) == 0 ||
-           strncasecmp(path, "swebhdfs://", 11) == 0;
 }
 
 static inline bool ei_is_far(const char *path) {

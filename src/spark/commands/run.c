@@ -6,6 +6,7 @@
 #include "spark/delta/delta.h"
 #include "spark/emit/emit.h"
 #include "spark/commands/metastore.h"
+#include "spark/settings/hadoop.h"
 #include "sql/catalog/settings.h"
 
 #include <strings.h>
@@ -57,8 +58,10 @@ static int set(struct ei_compiler *c, const struct ei_spark_command *command,
     deed->setting = after_prefix(command->key, HIVE_VARIABLE);
     deed->value = command->text;
     /* The answer is a query, and the history keeps its text. */
-    bool secret = command->key != NULL && ei_catalog_is_spark_setting(command->key) &&
-                  ei_catalog_setting_is_secret(command->key);
+    bool secret =
+        command->key != NULL &&
+        (ei_hadoop_is_secret(command->key) ||
+         (ei_catalog_is_spark_setting(command->key) && ei_catalog_setting_is_secret(command->key)));
     if (command->text != NULL)
         deed->rows = ei_format(
             c, "SELECT %s AS key, %s AS value", ei_string_sql(c, command->key),

@@ -6,6 +6,7 @@
 #include "foundation/base/mem.h"
 #include "spark/functions/catalog.h"
 #include "spark/commands/metastore.h"
+#include "spark/settings/hadoop.h"
 #include "sql/catalog/settings.h"
 
 #include <fnmatch.h>
@@ -234,7 +235,7 @@ const char *ei_property_value(const struct ei_compiler *c, const struct ei_optio
                                            "spark.sql.redaction.options.regex"};
     static const char *const SECRETS[] = {"secret",     "password",  "token",
                                           "access.key", "accesskey", "url"};
-    if (ei_catalog_setting_is_secret(property->key))
+    if (ei_catalog_setting_is_secret(property->key) || ei_hadoop_is_secret(property->key))
         return REDACTED;
     for (size_t i = 0; i < sizeof SECRETS / sizeof SECRETS[0]; i++)
         if (strcasestr(property->key, SECRETS[i]) != NULL)

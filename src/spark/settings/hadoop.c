@@ -17,12 +17,17 @@ struct rule {
 
 /* clang-format off */
 #define HARMLESS(names) {names, 0, ""}
+#define HONOURED(names) {names, EI_USE_AS_OPTION, ""}
 #define AFFECTS(use, names, accepted) {names, EI_USE_##use, accepted}
 
 /* The first entry that matches counts. "fs.s3a." also stands for "fs.s3a.bucket.NAME.". */
 static const struct rule RULES[] = {
-    HARMLESS("fs.*.impl.disable.cache|fs.s3a.secret.key|fs.s3a.session.token|fs.s3a.endpoint.region|fs.s3a.region"),
-    HARMLESS("fs.s3a.path.style.access|fs.s3a.connection.*|fs.s3a.socket.*|fs.s3a.ssl.*|fs.s3a.proxy.*"),
+    HONOURED("fs.s3a.access.key|fs.s3a.secret.key|fs.s3a.session.token|fs.s3a.aws.credentials.provider"),
+    HONOURED("fs.s3a.endpoint|fs.s3a.endpoint.region|fs.s3a.path.style.access|fs.s3a.connection.ssl.enabled"),
+    HONOURED("fs.s3a.assumed.role.*|fs.s3a.acl.default|fs.s3a.requester.pays.enabled"),
+    HONOURED("fs.s3a.encryption.algorithm|fs.s3a.encryption.key|fs.s3a.server-side-encryption*"),
+    HARMLESS("fs.*.impl.disable.cache|fs.s3a.region|fs.s3a.bucket.probe|fs.s3a.metadatastore.*|fs.s3a.s3guard.*"),
+    HARMLESS("fs.s3a.connection.*|fs.s3a.socket.*|fs.s3a.ssl.*|fs.s3a.proxy.*|fs.s3a.cross.region.*"),
     HARMLESS("fs.s3a.threads.*|fs.s3a.max.total.tasks|fs.s3a.executor.*|fs.s3a.attempts.*|fs.s3a.retry.*"),
     HARMLESS("fs.s3a.fast.*|fs.s3a.multi*|fs.s3a.buffer.dir|fs.s3a.block.size|fs.s3a.paging.*|fs.s3a.list.*"),
     HARMLESS("fs.s3a.readahead.*|fs.s3a.*input.*|fs.s3a.vectored.*|fs.s3a.prefetch.*"),
@@ -31,7 +36,6 @@ static const struct rule RULES[] = {
     AFFECTS(S3, "fs.s3a.committer.staging.conflict-mode", "append"),
     HARMLESS("fs.s3a.committer.*"),
     AFFECTS(S3, "fs.s3a.impl", "org.apache.hadoop.fs.s3*"),
-    AFFECTS(S3, "fs.s3a.aws.credentials.provider", "org.apache.hadoop.*|com.amazonaws.*|software.amazon.*"),
     AFFECTS(S3, "fs.s3a.*|hadoop.security.credential.provider.path", ""),
     AFFECTS(NO_SCHEME, "fs.defaultFS|fs.default.name", "file:*|local"),
     AFFECTS(READ, "mapreduce.input.pathFilter.class|mapred.input.pathFilter.class", ""),
@@ -73,8 +77,9 @@ static const char *without_prefix(const char *name) {
 static const char *advice(unsigned use) {
     switch (use) {
     case EI_USE_S3:
-        return "S3 is used with the cluster's endpoint and keys, so configure them there "
-               "(docs/reference/object-stores.md) and remove the setting";
+        return "remove it (docs/reference/object-stores.md lists the settings of object stores)";
+    case EI_USE_AS_OPTION:
+        return "it cannot be an option of a reader or writer, so set it in the session";
     case EI_USE_NO_SCHEME:
         return "a path without a scheme is a local file, so write the whole URI";
     case EI_USE_CATALOG:
@@ -85,44 +90,44 @@ static const char *advice(unsigned use) {
     }
 }
 
+static const struct rule *rule_of(const char *key) {
+    for (const struct rule *r = RULES; r < RULES + EI_ARRAY_LEN(RULES); r++)
+        if (matches(r->names, key))
+            return r;
+    return NULL;
+}
+
 /* `key` is the form that RULES has of `name`. */
 static int check(const char *name, const char *key, const char *value, unsigned uses,
                  struct ei_spark_fail *f) {
-    for (const struct rule *r = RULES; r < RULES + EI_ARRAY_LEN(RULES); r++) {
-        if (!matches(r->names, key))
-            continue;
-        bool local = matches(r->accepted, "file:") && strstr(value, ":/") == NULL &&
-                     r->use == EI_USE_CATALOG;
-        if ((r->use & uses) == 0 || value[0] == '\0' || local || matches(r->accepted, value))
-            return 0;
-        return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
-                             "The setting %.200s is not supported with this value: %s", name,
-                             advice(r->use));
-    }
-    return 0;
+    const struct rule *r = rule_of(key);
+    if (r == NULL || (r->use & uses) == 0 || value[0] == '\0' || matches(r->accepted, value) ||
+        (r->use == EI_USE_CATALOG && matches(r->accepted, "file:") && strstr(value, ":/") == NULL))
+        return 0;
+    return ei_spark_fail(f, EI_SPARK_FAIL_UNSUPPORTED,
+                         "The setting %.200s is not supported with this value: %s", name,
+                         advice(r->use));
 }
 
-/* ---- S3 ---- */
+/* ---- object stores ---- */
 
-static char *address_of(const char *endpoint) {
-    const char *slashes = strstr(endpoint, "://"), *host = slashes != NULL ? slashes + 3 : endpoint;
-    size_t length = strlen(host);
-    return ei_strndup(host, length - (length > 0 && host[length - 1] == '/'));
+static bool is_of_s3(const char *key) {
+    return matches("fs.s3.*|fs.s3[an].*", key);
 }
 
-static bool is_same_endpoint(const char *given, const char *own) {
-    static const char AWS[] = "s3.amazonaws.com|s3[.-]*.amazonaws.com"; /* one name space */
-    char *a = address_of(given), *b = address_of(own != NULL ? own : "s3.amazonaws.com");
-    bool same = strcasecmp(a, b) == 0 || (matches(AWS, a) && matches(AWS, b));
-    free(a);
-    free(b);
-    return same;
+/* The connectors s3 and s3n had names of their own. */
+static const char *s3a_name(struct ei_arena *a, const char *key) {
+    const char *rest = strchr(key + strlen("fs."), '.') + 1;
+    return ei_arena_printf(a, "fs.s3a.%s",
+                           matches("awsAccessKeyId", rest)       ? "access.key"
+                           : matches("awsSecretAccessKey", rest) ? "secret.key"
+                                                                 : rest);
 }
 
 /* What follows "fs.s3a." or the bucket's prefix. NULL: the setting does not hold for this bucket.
  */
 static const char *for_bucket(const struct ei_map *settings, const char *key, const char *path) {
-    const char *bucket = strstr(path, "//") + 2, *rest = strchr(key + strlen("fs."), '.') + 1;
+    const char *bucket = strstr(path, "//") + 2, *rest = key + strlen("fs.s3a.");
     size_t length = strcspn(bucket, "/");
     const char *named = after(rest, "bucket.");
     if (named != NULL)
@@ -136,29 +141,56 @@ static const char *for_bucket(const struct ei_map *settings, const char *key, co
 }
 
 static int check_s3(const struct ei_map *settings, const struct ei_map_entry *setting,
-                    const struct ei_hadoop_access *access, struct ei_spark_fail *f) {
-    const char *rest = for_bucket(settings, without_prefix(setting->name), access->path);
-    const char *value = setting->value, *own_key = access->s3.access_key;
-    if (rest == NULL || matches("awsSecretAccessKey", rest) ||
-        (matches("endpoint", rest) && is_same_endpoint(value, access->s3.endpoint)) ||
-        (matches("access.key|awsAccessKeyId", rest) && own_key != NULL &&
-         strcmp(value, own_key) == 0))
-        return 0;
-    char *key = ei_asprintf("fs.s3a.%s", rest);
-    int rc = check(setting->name, key, value, EI_USE_S3, f);
-    free(key);
+                    const char *path, struct ei_spark_fail *f) {
+    struct ei_arena a = {0};
+    const char *rest = for_bucket(settings, s3a_name(&a, without_prefix(setting->name)), path);
+    int rc = rest == NULL ? 0
+                          : check(setting->name, ei_arena_printf(&a, "fs.s3a.%s", rest),
+                                  setting->value, EI_USE_S3, f);
+    ei_arena_release(&a);
     return rc;
 }
 
-static bool is_of_s3(const char *name) {
-    return matches("fs.s3.*|fs.s3[an].*", without_prefix(name));
+/* As in Spark, the name without the prefix wins. */
+static bool is_overridden(const struct ei_map *settings, const char *name) {
+    return without_prefix(name) != name && ei_map_get(settings, without_prefix(name)) != NULL;
 }
 
-bool ei_hadoop_names_s3(const struct ei_map *settings) {
-    for (size_t i = 0; i < settings->count; i++)
-        if (is_of_s3(settings->entries[i].name))
-            return true;
-    return false;
+static int by_key(const void *a, const void *b) {
+    return strcmp(((const struct ei_option *)a)->key, ((const struct ei_option *)b)->key);
+}
+
+static const char *trimmed(struct ei_arena *a, const char *value) {
+    size_t n = strlen(value += strspn(value, " \t\r\n"));
+    while (n > 0 && strchr(" \t\r\n", value[n - 1]) != NULL)
+        n--;
+    return ei_arena_strndup(a, value, n);
+}
+
+struct ei_options ei_hadoop_store_settings(struct ei_arena *a, const struct ei_map *settings) {
+    struct ei_options out = {0};
+    for (size_t i = 0; i < settings->count; i++) {
+        const struct ei_map_entry *s = &settings->entries[i];
+        const char *given = without_prefix(s->name);
+        if (strncmp(given, "fs.", strlen("fs.")) != 0 || is_overridden(settings, s->name))
+            continue;
+        const char *key = is_of_s3(given) ? s3a_name(a, given) : ei_arena_strdup(a, given);
+        if (strcmp(key, given) != 0 &&
+            (ei_map_get(settings, key) != NULL ||
+             ei_map_get(settings, ei_arena_printf(a, HADOOP "%s", key)) != NULL))
+            continue;
+        const struct rule *r = rule_of(key);
+        if (matches("fs.s3a.bucket.*.*", key) || (r != NULL && r->use == EI_USE_AS_OPTION))
+            EI_LIST_ADD(a, &out, ((struct ei_option){key, trimmed(a, s->value)}));
+    }
+    if (out.count > 1)
+        qsort(out.items, out.count, sizeof *out.items, by_key);
+    return out;
+}
+
+bool ei_hadoop_is_secret(const char *name) {
+    return matches("fs.*key*|fs.*secret*|fs.*token*|fs.*password*|fs.azure.sas.*|fs.*external.id",
+                   without_prefix(name));
 }
 
 /* ---- checks ---- */
@@ -174,9 +206,9 @@ int ei_hadoop_check(const struct ei_map *settings, const struct ei_hadoop_access
     for (size_t i = 0; rc == 0 && uses != 0 && settings != NULL && i < settings->count; i++) {
         const struct ei_map_entry *s = &settings->entries[i];
         const char *key = without_prefix(s->name);
-        if (key != s->name && ei_map_get(settings, key) != NULL)
-            continue; /* as in Spark, the name without the prefix wins */
-        rc = s3 && is_of_s3(key) ? check_s3(settings, s, access, f)
+        if (is_overridden(settings, s->name))
+            continue;
+        rc = s3 && is_of_s3(key) ? check_s3(settings, s, path, f)
                                  : check(s->name, key, s->value, uses, f);
     }
     return rc;
@@ -184,5 +216,6 @@ int ei_hadoop_check(const struct ei_map *settings, const struct ei_hadoop_access
 
 int ei_hadoop_option_check(const char *name, const char *value, unsigned uses,
                            struct ei_spark_fail *f) {
-    return check(name, name, value, uses, f);
+    return check(name, matches("fs.s3a.bucket.*.*", name) ? "fs.s3a.endpoint" : name, value,
+                 uses | EI_USE_AS_OPTION, f);
 }

@@ -1,9 +1,10 @@
 /* Settings of Hadoop and Hive. Programs carry many that concern storage they never touch, and
- * PySpark 3 turns a refusal in its builder into a warning. So these are always stored, and the
- * read or write that one would change is refused. */
+ * PySpark 3 turns a refusal in its builder into a warning. So these are always stored. Those of
+ * object stores go to their clients, and the read or write that another would change is refused. */
 #ifndef EIDER_SPARK_SETTINGS_HADOOP_H
 #define EIDER_SPARK_SETTINGS_HADOOP_H
 
+#include "foundation/base/list.h"
 #include "foundation/base/map.h"
 #include "spark/fail.h"
 
@@ -18,16 +19,12 @@ enum ei_hadoop_use {
     EI_USE_WRITE_TEXT = 1 << 7,
     EI_USE_WRITE_PARQUET = 1 << 8,
     EI_USE_CATALOG = 1 << 9,
-};
-
-struct ei_s3_identity { /* that the cluster uses for a user; NULL: it has none */
-    const char *endpoint, *access_key;
+    EI_USE_AS_OPTION = 1 << 10,
 };
 
 struct ei_hadoop_access {
     unsigned uses;    /* of enum ei_hadoop_use */
     const char *path; /* as the program gave it; may be NULL */
-    struct ei_s3_identity s3;
 };
 
 /* Fails, naming the setting but not its value, if one would change the access in Spark. */
@@ -36,7 +33,8 @@ int ei_hadoop_check(const struct ei_map *settings, const struct ei_hadoop_access
 /* The same for an option of a reader or writer, which Spark passes on to Hadoop. */
 int ei_hadoop_option_check(const char *name, const char *value, unsigned uses,
                            struct ei_spark_fail *f);
-/* Does ei_hadoop_check() need the identity for these settings? */
-bool ei_hadoop_names_s3(const struct ei_map *settings);
+/* Those that the clients of object stores honour, without the prefix and sorted. */
+struct ei_options ei_hadoop_store_settings(struct ei_arena *a, const struct ei_map *settings);
+bool ei_hadoop_is_secret(const char *name);
 
 #endif

@@ -87,7 +87,7 @@ const struct ei_captured *ei_use_settings(struct ei_compiler *c,
 }
 
 int ei_check_access(struct ei_compiler *c, unsigned uses, const char *path) {
-    const struct ei_hadoop_access access = {uses, path, c->ask->s3};
+    const struct ei_hadoop_access access = {uses, path};
     if (ei_spark_settings_check_unseen(c->ask->settings, (uses & EI_USE_WRITE_PARQUET) != 0,
                                        c->fail) == 0 &&
         ei_hadoop_check(c->ask->settings, &access, c->fail) == 0)

@@ -127,6 +127,11 @@ void ei_program_submit(struct ei_gateway *g, struct ei_http_request *r, struct j
 
 /* ---- hadoop_settings.c ---- */
 void ei_hadoop_settings_on_check(struct ei_http_request *r, void *data);
+/* ei_sending_begin() for a job whose body has the member "hadoop". Unless it fails, it takes spec.
+ */
+int ei_hadoop_settings_submit(struct ei_gateway *g, struct ei_http_request *r,
+                              struct json_object *body, Eider__V1__JobSpec *spec,
+                              struct ei_error *e);
 
 /* ---- sending.c ---- */
 /* Takes the spec, and answers the request in the end. */

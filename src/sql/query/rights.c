@@ -4,7 +4,9 @@
 
 #include "foundation/base/condition.h"
 #include "foundation/base/mem.h"
+#include "sql/query/catalog/kinds.h"
 #include "sql/query/remote/remote.h"
+#include "storage/files/shelf_fill.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,9 +26,11 @@ char *ei_rights_accounts(const struct ei_query_host *h) {
 }
 
 struct ei_agent_user ei_rights_in_store(const struct ei_prepare_input *in) {
-    return (struct ei_agent_user){in->user, in->who.access == EI_ACCESS_ADMIN &&
-                                                (in->user == NULL || in->who.user == NULL ||
-                                                 strcmp(in->user, in->who.user) == 0)};
+    return (struct ei_agent_user){
+        in->user,
+        in->who.access == EI_ACCESS_ADMIN &&
+            (in->user == NULL || in->who.user == NULL || strcmp(in->user, in->who.user) == 0),
+        ei_storage_session(in)};
 }
 
 int ei_rights_find(const struct ei_query_host *h, const char *user, struct ei_rights *out,
@@ -82,7 +86,7 @@ static int fetch(void *data, bool footers, struct ei_error *e) {
             s->paths.data + at, footers ? EI_SHELF_FOOTER : EI_SHELF_BYTES, .held = true};
     }
     ei_rights_return(s->rights);
-    int rc = ei_shelf_fill(s->shelf, s->who.name, wants, count, e);
+    int rc = ei_shelf_fill(s->shelf, s->who, wants, count, e);
     ei_rights_take(s->rights);
     free(wants);
     return rc;
@@ -92,7 +96,7 @@ static int fetch_head(void *data, const char *path, uint64_t bytes, struct ei_er
     const struct shelving *s = data;
     struct ei_shelf_want want = {path, EI_SHELF_BYTES, 0, bytes, .held = true};
     ei_rights_return(s->rights);
-    int rc = ei_shelf_fill(s->shelf, s->who.name, &want, 1, e);
+    int rc = ei_shelf_fill(s->shelf, s->who, &want, 1, e);
     ei_rights_take(s->rights);
     return rc;
 }

@@ -45,6 +45,10 @@ int ei_session_connect(const struct ei_session *s, duckdb_connection *out, struc
  * master until *cancelled, so they need a thread of their own. */
 struct ei_table_catalog *ei_session_catalog(struct ei_session *s, struct ei_arena *a,
                                             const _Atomic bool *cancelled);
+/* Gives a job of programs the session's settings for object stores. It waits for a master, so it
+ * needs a thread of its own. */
+int ei_session_equip_job(struct ei_session *s, Eider__V1__JobSpec *job,
+                         const _Atomic bool *cancelled, struct ei_error *e);
 /* To be asked before a statement is read: is there room for one more? -1 and *e if not. */
 int ei_session_room(struct ei_query_host *h, struct ei_error *e);
 

@@ -6,9 +6,6 @@
 #include "spark/settings/hadoop.h"
 #include "sql/spark_session/session.h"
 
-/* From any thread. Empty unless a setting is to be compared with it. */
-struct ei_s3_identity ei_spark_s3_identity(const struct ei_query_host *host, const char *user,
-                                           const struct ei_map *settings, struct ei_arena *a);
 /* ei_hadoop_check() for a path that is in no plan. */
 int ei_spark_session_check_path(const struct ei_spark_session *s, const char *path,
                                 struct ei_spark_fail *f);

@@ -50,7 +50,6 @@ static void open_environment(struct ei_spark_operation *op) {
     op->statements = ei_session_open(service->o.queries, &op->options);
     ask->user = strcmp(user, EI_SPARK_FOUNDER) == 0 ? service->account : user;
     ask->database = ei_spark_setting_value(&op->settings, EI_SPARK_DATABASE);
-    ask->s3 = ei_spark_s3_identity(service->o.queries, user, &op->settings, &op->arena);
     ask->chance = ei_random_u64() >> 2;
     if (ei_zones_clock(zone, &op->clock, &(struct ei_error){0}) == 0)
         ask->clock = &op->clock;

@@ -49,7 +49,7 @@ struct ei_spark_operation {
     struct ei_spark_held_cache *caches;
     pid_t process;
     struct ei_file_clock clock;
-    struct ei_setting shared[2]; /* with its statements: the time zone and the catalogs */
+    struct ei_setting shared[3]; /* with its statements: time zone, catalogs and object stores */
     struct ei_session_options options;
     struct ei_session *statements;
     /* Compiling: */

@@ -4,6 +4,7 @@
 
 #include "foundation/os/caller.h"
 #include "spark/decode/fields.h"
+#include "spark/settings/hadoop.h"
 #include "sql/query/catalog/setting.h"
 
 #define LISTINGS_MAX 10
@@ -144,9 +145,11 @@ static void take_snapshot(struct ei_spark_operation *op) {
     }
     op->process = s->process;
     op->shared[1] = ei_catalogs_setting(&op->arena, s->user, &s->settings);
+    op->shared[2] =
+        ei_storage_setting(&op->arena, s->user, ei_hadoop_store_settings(&op->arena, &s->settings));
     op->shared[0] = (struct ei_setting){"TimeZone", ei_spark_engine_zone(s, &op->arena)};
     op->options = (struct ei_session_options){
-        .user = s->user, .access = s->access, .settings = op->shared, .setting_count = 2};
+        .user = s->user, .access = s->access, .settings = op->shared, .setting_count = 3};
 }
 
 struct ei_spark_operation *ei_spark_operation_start(struct ei_spark_session *s,

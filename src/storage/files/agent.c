@@ -114,6 +114,7 @@ struct ei_far *ei_agent_take(struct ei_agent *a, struct ei_agent_user who) {
     x->files = (struct ei_files){a->ca_path, ask, x, x->files.links};
     x->upload = (struct ei_upload){&x->files, EI_COPIES_USUAL};
     x->far.user = x->user = ei_strdup(who.name != NULL ? who.name : EI_TOKEN_FOUNDER);
+    x->far.session = who.session;
     x->far.accounts = a->accounts;
     /* Files of who started the cluster bear the name of her account. */
     x->far.name = strcmp(x->user, EI_TOKEN_FOUNDER) == 0 ? a->self.name : x->user;
@@ -126,7 +127,6 @@ int ei_agent_give(struct ei_far *f, int rc) {
     struct ei_agent *a = x->agent;
     ei_upload_release(&x->upload);
     ei_map_release(&x->files.failed);
-    ei_far_forget_keys(f);
     free(x->user);
     free(x->who);
     pthread_mutex_lock(&a->lock);

@@ -6,7 +6,8 @@
 
 struct ei_agent_user {
     const char *name;
-    bool super; /* in the store */
+    bool super;       /* in the store */
+    uint64_t session; /* as struct ei_far has it */
 };
 #define EI_AGENT_ITSELF ((struct ei_agent_user){EI_NAMES_ITSELF, true})
 

@@ -4,21 +4,15 @@
 #include "foundation/base/hash.h"
 #include "foundation/base/bytes.h"
 #include "foundation/base/mem.h"
-#include "storage/files/s3.h"
+#include "storage/files/foreign.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #define READ_BYTES (16u << 20) /* of one request */
 
-void ei_far_forget_keys(struct ei_far *f) {
-    ei_s3_keys_destroy(f->keys);
-    f->keys = NULL;
-}
-
 void ei_far_release(struct ei_far *f) {
     ei_web_close(f);
-    ei_far_forget_keys(f);
 }
 
 bool ei_far_is_directory(struct json_object *file) {

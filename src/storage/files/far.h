@@ -11,8 +11,8 @@ struct ei_far {              /* the first five are given, the rest begins as zer
     /* For whom a process of the cluster acts, and the table of accounts: her keys count at other
      * stores. NULL: those of this process. */
     const char *user, *accounts;
-    const char *name; /* that another cluster knows her by; NULL: as this process's account */
-    struct ei_s3_keys *keys;
+    const char *name;       /* that another cluster knows her by; NULL: as this process's account */
+    uint64_t session;       /* whose settings count (grants.h); 0: there are none */
     const char *list_after; /* listing a directory may leave out the names before this one */
     void *curl;             /* its handle, with the open connections */
     void *guarded_curl;     /* the same for addresses that users choose */
@@ -22,7 +22,6 @@ struct ei_far {              /* the first five are given, the rest begins as zer
     int64_t gave_up_us;     /* when retries were last given up; 0: a request has succeeded since */
 };
 void ei_far_release(struct ei_far *f);
-void ei_far_forget_keys(struct ei_far *f); /* they are looked for again */
 
 enum ei_far_how {
     EI_FAR_EXACT,

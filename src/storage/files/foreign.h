@@ -60,6 +60,8 @@ struct ei_web_guard {
                    unsigned port); /* NULL: no guard */
     const char *hosts;
 };
+/* Is it an address at which clouds serve the credentials of a machine? No guard allows these. */
+bool ei_web_is_metadata_address(const struct sockaddr *address);
 struct ei_web_request {
     const char *method, *url;
     const char *headers;       /* "name:value\n" each */
@@ -70,7 +72,8 @@ struct ei_web_request {
     /* Or NULL: answers that are worth a retry besides 408, 429 and 5xx. */
     bool (*is_transient)(const struct ei_web_request *r, const struct ei_web_answer *a);
     struct ei_web_guard guard;
-    bool once; /* it is not retried if it may have had an effect */
+    bool once;       /* it is not retried if it may have had an effect */
+    bool to_machine; /* to its metadata service, which no proxy can reach */
 };
 void ei_web_answer_release(struct ei_web_answer *a);
 char *ei_web_header(const struct ei_web_answer *a,
@@ -80,6 +83,11 @@ void ei_web_put_path(struct ei_buf *b, const char *path);
 int ei_web_call(const struct ei_foreign *at, const struct ei_web_request *r,
                 struct ei_web_answer *out, struct ei_error *e);
 void ei_web_close(struct ei_far *f);
+
+/* ---- xml.c ---- */
+/* Texts by their elements' names, the name of the outermost in "root", and in "items" the elements
+ * that have one of the names in `entries`, which ends with NULL or is NULL. NULL: it is no XML. */
+struct json_object *ei_xml_parse(const char *xml, size_t len, const char *const *entries);
 
 /* ---- listing.c ---- */
 int ei_foreign_list(const struct ei_foreign *at, unsigned how, ei_files_each each, void *data,

@@ -2,37 +2,33 @@
 #ifndef EIDER_FILES_S3_H
 #define EIDER_FILES_S3_H
 
-#include "storage/files/foreign.h"
+#include "storage/files/aws.h"
 
-/* ---- s3_keys.c: credentials and settings ---- */
-struct ei_s3_keys { /* NULL: it is said nowhere */
-    char *key, *secret, *token, *region, *endpoint, *ca_path, *addressing;
-    char *refusal;             /* why no request may be made with these settings */
-    const char *service;       /* that is signed for; NULL: s3 */
-    struct ei_web_guard guard; /* of the endpoint; it owns its text */
+/* ---- s3_endpoint.c ---- */
+struct ei_s3_endpoint {
+    const char *url; /* NULL: that of AWS in the region */
+    const char *region, *addressing, *ca_path;
+    const char *headers, *creation_headers; /* of all requests, and of those that make an object */
+    struct ei_web_guard guard;
+    struct ei_credentials credentials; /* without a key, requests are not signed */
+    bool withheld;                     /* the account's may not go there */
 };
-struct ei_s3_keys *ei_s3_keys_find(const char *user, const char *accounts);
-/* Fills what *k lacks from the texts of the files ~/.aws/credentials and ~/.aws/config. */
-void ei_s3_keys_from_profile(struct ei_s3_keys *k, const char *credentials, const char *config,
-                             const char *profile);
-void ei_s3_keys_destroy(struct ei_s3_keys *k); /* NULL-safe */
-/* Signature Version 4. headers: "name:value\n" each, sorted, with those of the time and the body's
- * hash; path and query: escaped, the query sorted. The value of Authorization. */
-char *ei_s3_sign(const struct ei_s3_keys *k, const char *method, const char *path,
-                 const char *query, const char *headers, const char *time, const char *body_hash);
+int ei_s3_endpoint_find(struct ei_cloud *c, struct ei_s3_endpoint *to, struct ei_error *e);
+/* "https://host/path", to which a key's path is appended. */
+const char *ei_s3_bucket_url(struct ei_arena *a, const struct ei_s3_endpoint *to,
+                             const char *bucket);
+int ei_s3_check_region(const char *region, struct ei_error *e);
+/* Later requests of this process go there too. False: it is NULL, not valid, or nothing new. */
+bool ei_s3_learn_region(struct ei_cloud *c, struct ei_s3_endpoint *to, const char *region);
 
 /* ---- s3_request.c ---- */
 struct ei_s3_request {
     const char *method, *path, *query;
-    const char *conditions; /* "if-match:...\n": they sort between host and x-amz-... */
+    const char *conditions; /* "if-match:...\n" */
     const char *copying;    /* "x-amz-copy-source:...\n" */
     const struct ei_buf *body;
     bool with_md5;
 };
-/* "https://host/path", to which a key's path is appended. The caller frees. */
-char *ei_s3_bucket_url(const struct ei_s3_keys *k, const char *bucket);
-/* Texts by their elements' names, the name of the outermost in "root", and the entries of a list in
- * "items". NULL: it is no XML. */
 struct json_object *ei_s3_parse(const char *xml, size_t len);
 /* 0: the answer is that of a success; *said, unless it is NULL, is its XML. */
 int ei_s3_send(const struct ei_foreign *at, const struct ei_s3_request *r,

@@ -28,20 +28,6 @@ char *ei_shelf_immutable(struct ei_shelf *s, const char *user, const char *uri, 
 /* One of the workers that have its first block, for the caller to free; NULL if none is known. */
 char *ei_shelf_holder(struct ei_shelf *s, const char *path, size_t turn);
 
-struct ei_shelf_want {
-    const char *path;
-    enum { EI_SHELF_BYTES, EI_SHELF_FOOTER, EI_SHELF_ROWS } kind; /* the last two: of Parquet */
-    uint64_t begin, end;                                          /* bytes or rows; both 0: all */
-    const struct ei_map *unread; /* of rows: names of columns that are not needed; or NULL */
-    bool held;                   /* it stays until it is let go */
-    bool by_middle;              /* of rows: only the row groups whose middle row is among them */
-};
-/* At once: is all of it there, and known to be intact? It may be held in any case. */
-bool ei_shelf_has(struct ei_shelf *s, const char *user, struct ei_shelf_want *want);
-/* Holds each that is not held yet, fetches what it lacks and verifies the rest; several at a time.
- */
-int ei_shelf_fill(struct ei_shelf *s, const char *user, struct ei_shelf_want *wants, size_t count,
-                  struct ei_error *e);
 void ei_shelf_let_go(struct ei_shelf *s, const char *path);
 void ei_shelf_tidy(struct ei_shelf *s); /* now and then */
 

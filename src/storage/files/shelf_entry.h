@@ -2,7 +2,7 @@
 #ifndef EIDER_FILES_SHELF_ENTRY_H
 #define EIDER_FILES_SHELF_ENTRY_H
 
-#include "storage/files/shelf.h"
+#include "storage/files/shelf_fill.h"
 
 #include <pthread.h>
 

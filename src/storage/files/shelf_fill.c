@@ -368,7 +368,7 @@ static int fill_one(struct filling *x) {
 
 struct work {
     struct ei_shelf *s;
-    const char *user;
+    struct ei_agent_user who;
     struct ei_shelf_want *wants;
     size_t count;
     atomic_size_t next;
@@ -379,7 +379,7 @@ struct work {
 /* Who knows the path of a file of our store may read it. */
 static void *fill_some(void *data) {
     struct work *w = data;
-    struct ei_far *far = ei_agent_take(w->s->agent, (struct ei_agent_user){w->user, true});
+    struct ei_far *far = ei_agent_take(w->s->agent, w->who);
     struct ei_error e;
     for (size_t i; !w->failed && (i = w->next++) < w->count;)
         if (fill_one(&(struct filling){w->s, far, &w->wants[i], .e = &e}) != 0 &&
@@ -389,9 +389,9 @@ static void *fill_some(void *data) {
     return NULL;
 }
 
-int ei_shelf_fill(struct ei_shelf *s, const char *user, struct ei_shelf_want *wants, size_t count,
-                  struct ei_error *e) {
-    struct work w = {s, user, wants, count};
+int ei_shelf_fill(struct ei_shelf *s, struct ei_agent_user who, struct ei_shelf_want *wants,
+                  size_t count, struct ei_error *e) {
+    struct work w = {s, {who.name, true, who.session}, wants, count};
     pthread_t threads[THREADS];
     size_t started = 0;
     while (started + 1 < EI_MIN(count, (size_t)THREADS) &&

@@ -211,7 +211,7 @@ int ei_storage_write(const struct ei_storage *s, const char *path, const char *t
 }
 
 int ei_storage_mkdirs(const struct ei_storage *s, const char *path, struct ei_error *e) {
-    if (ei_is_s3_uri(path))
+    if (ei_is_object_uri(path))
         return 0;
     if (ei_is_far(path)) {
         struct ei_far *f = remote(s);

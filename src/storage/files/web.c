@@ -147,8 +147,27 @@ static void set_transport(const struct ei_libcurl *curl, CURL *c, struct transfe
     (void)curl->easy_setopt(c, CURLOPT_WRITEDATA, t);
     (void)curl->easy_setopt(c, CURLOPT_HEADERFUNCTION, on_header);
     (void)curl->easy_setopt(c, CURLOPT_HEADERDATA, t);
+    if (t->request->to_machine)
+        (void)curl->easy_setopt(c, CURLOPT_PROXY, "");
     if (ca != NULL && ca[0] != '\0')
         (void)curl->easy_setopt(c, CURLOPT_CAINFO, ca);
+}
+
+bool ei_web_is_metadata_address(const struct sockaddr *address) {
+    static const uint8_t LINK_LOCAL[] = {169, 254}, ALIBABA[] = {100, 100, 100, 200},
+                         AZURE[] = {168, 63, 129, 16}, AWS_V6[] = {0xfd, 0, 0x0e, 0xc2},
+                         GOOGLE_V6[] = {0xfd, 0x20, 0, 0xce};
+    const void *v4 = &((const struct sockaddr_in *)(const void *)address)->sin_addr;
+    if (address->sa_family == AF_INET6) {
+        const struct in6_addr *v6 =
+            &((const struct sockaddr_in6 *)(const void *)address)->sin6_addr;
+        if (!IN6_IS_ADDR_V4MAPPED(v6))
+            return IN6_IS_ADDR_LINKLOCAL(v6) || memcmp(v6, AWS_V6, sizeof AWS_V6) == 0 ||
+                   memcmp(v6, GOOGLE_V6, sizeof GOOGLE_V6) == 0;
+        v4 = v6->s6_addr + 12;
+    }
+    return memcmp(v4, LINK_LOCAL, sizeof LINK_LOCAL) == 0 ||
+           memcmp(v4, ALIBABA, sizeof ALIBABA) == 0 || memcmp(v4, AZURE, sizeof AZURE) == 0;
 }
 
 static curl_socket_t on_socket(void *data, curlsocktype purpose, struct curl_sockaddr *to) {
@@ -159,7 +178,10 @@ static curl_socket_t on_socket(void *data, curlsocktype purpose, struct curl_soc
                                    : ei_strndup(authority, strcspn(authority, ":/?"));
     unsigned port =
         ntohs(((const struct sockaddr_in *)(const void *)&to->addr)->sin_port); /* also of IPv6 */
-    if ((t->stopped = !guard->allows(guard->hosts, host, &to->addr, port)))
+    if ((t->stopped = ei_web_is_metadata_address(&to->addr)))
+        (void)ei_fail(t->e, EI_DENIED, "%s is a metadata service, which cannot be an endpoint",
+                      host);
+    else if ((t->stopped = !guard->allows(guard->hosts, host, &to->addr, port)))
         (void)ei_fail(t->e, EI_DENIED,
                       "%s:%u is not among the hosts that connectors may reach: an administrator "
                       "can add it with `eider auth hosts`",

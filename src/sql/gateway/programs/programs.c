@@ -44,13 +44,10 @@ static const char *const STEP_MEMBERS[] = {"name",
                                            "task_time_limit_ms",
                                            "records",
                                            NULL};
-static const char *const JOB_MEMBERS[] = {"steps",     "queue",
-                                          "priority",  "begin_ms",
-                                          "user",      "time_limit_ms",
-                                          "max_cores", "max_memory_bytes",
-                                          "after",     "keep_ms",
-                                          "directory", "sql",
-                                          "gang",      NULL};
+static const char *const JOB_MEMBERS[] = {"steps", "queue",         "priority",  "begin_ms",
+                                          "user",  "time_limit_ms", "max_cores", "max_memory_bytes",
+                                          "after", "keep_ms",       "directory", "sql",
+                                          "gang",  "hadoop",        NULL};
 
 /* ---- members ---- */
 
@@ -347,10 +344,12 @@ void ei_program_submit(struct ei_gateway *g, struct ei_http_request *r, struct j
     if (rc == 0 && eider__v1__job_spec__get_packed_size(spec) > EI_SQL_MAX_BYTES - 1024)
         rc = ei_fail(&e, EI_LIMIT, "the job is larger than %u MiB: use fewer or shorter items",
                      EI_SQL_MAX_BYTES >> 20);
-    if (rc == 0) {
+    if (rc == 0 && json_object_object_get(body, "hadoop") != NULL)
+        rc = ei_hadoop_settings_submit(g, r, body, spec, &e);
+    else if (rc == 0)
         ei_sending_begin(g, r, spec);
+    if (rc == 0)
         return;
-    }
     ei_http_respond_error(r, &e);
     eider__v1__job_spec__free_unpacked(spec, NULL);
 }

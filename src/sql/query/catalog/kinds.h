@@ -28,6 +28,9 @@ int ei_catalog_spark_settings(const struct ei_prepare_input *in, struct ei_optio
 /* Gives a job the storage credentials that its statement has got from catalogs. */
 int ei_catalog_equip_job(const struct ei_prepare_input *in, Eider__V1__JobSpec *job,
                          struct ei_error *e);
+/* Hands the session's settings for object stores to this process's clients, and returns the number
+ * by which they know them; 0 if it has none. */
+uint64_t ei_storage_session(const struct ei_prepare_input *in);
 
 /* The message that stores the change's definition, without an asker. The caller frees it. */
 Eider__V1__CatalogCreate *ei_masters_request(const struct ei_catalog_change *change);

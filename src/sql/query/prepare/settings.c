@@ -55,7 +55,7 @@ int ei_settings_sql(const struct ei_prepare_input *in, char **out, struct ei_err
         const struct ei_setting *s = &in->settings.items[i];
         const char *name = allowed(s->name);
         if (s->value == NULL || strcmp(s->name, EI_SETTING_DATABASE) == 0 ||
-            strcmp(s->name, EI_SETTING_CATALOGS) == 0)
+            strcmp(s->name, EI_SETTING_CATALOGS) == 0 || strcmp(s->name, EI_SETTING_STORAGE) == 0)
             continue; /* as it was; or not DuckDB's */
         if (name == NULL)
             rc = refuse(s->name, e);

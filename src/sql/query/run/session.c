@@ -106,6 +106,16 @@ struct ei_table_catalog *ei_session_catalog(struct ei_session *s, struct ei_aren
     return ei_masters_catalog(&s->lookups);
 }
 
+int ei_session_equip_job(struct ei_session *s, Eider__V1__JobSpec *job,
+                         const _Atomic bool *cancelled, struct ei_error *e) {
+    struct ei_arena arena = {0};
+    (void)ei_session_catalog(s, &arena, cancelled);
+    int rc = ei_catalog_equip_job(&s->lookups, job, e);
+    s->lookups.arena = NULL;
+    ei_arena_release(&arena);
+    return rc;
+}
+
 int ei_session_room(struct ei_query_host *h, struct ei_error *e) {
     ei_query_memory_settle();
     if (h->query_count < EI_QUERIES_MAX)

@@ -1,5 +1,6 @@
 /* Statements, the catalog and DuckDB's parser, for the thread of a streaming query. */
 #include "sql/query/stream/internal.h"
+#include "sql/query/catalog/kinds.h"
 
 #include "foundation/base/mem.h"
 #include "sql/plan/tree.h"
@@ -120,6 +121,14 @@ int ei_streaming_input(struct ei_streaming *s, struct ei_prepare_input *out, str
 void ei_streaming_input_release(struct ei_prepare_input *in) {
     ei_catalog_destroy(in->catalog);
     in->catalog = NULL;
+}
+
+int ei_streaming_storage_session(struct ei_streaming *s, uint64_t *out, struct ei_error *e) {
+    struct ei_prepare_input in = {.settings = s->settings};
+    int rc = ei_storage_session(&in) != 0 ? ei_streaming_input(s, &in, e) : 0;
+    *out = ei_storage_session(&in);
+    ei_streaming_input_release(&in);
+    return rc;
 }
 
 char *ei_streaming_path(const char *given, const char *directory) {

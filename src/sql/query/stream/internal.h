@@ -185,6 +185,8 @@ int ei_streaming_select(struct ei_streaming *s, const char *query, struct ei_str
                         struct ei_error *e);
 /* Who asks, with the catalog of now; ei_streaming_input_release follows, also after a failure. */
 int ei_streaming_input(struct ei_streaming *s, struct ei_prepare_input *out, struct ei_error *e);
+/* ei_storage_session() for a stream. */
+int ei_streaming_storage_session(struct ei_streaming *s, uint64_t *out, struct ei_error *e);
 void ei_streaming_input_release(struct ei_prepare_input *in);
 /* The absolute path; the caller frees it. A URI of an unknown kind stays one, to be refused. */
 char *ei_streaming_path(const char *given, const char *directory);

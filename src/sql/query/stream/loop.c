@@ -247,7 +247,8 @@ static int prepare(struct ei_attempt *t, struct ei_error *e) {
     const struct ei_stream_env env = ei_streaming_env(&t->parser);
     s->user_files = (struct ei_storage){
         s->host->agent, {who->user, who->access == EI_ACCESS_ADMIN}, .durable = true};
-    if (ei_rights_find(s->host, who->user, &s->user_files.rights, e) != 0 ||
+    if (ei_streaming_storage_session(s, &s->user_files.user.session, e) != 0 ||
+        ei_rights_find(s->host, who->user, &s->user_files.rights, e) != 0 ||
         ei_sink_choose(a, &s->spec, &s->sink, e) != 0 ||
         ei_stream_plan(a, &env, s->spec.statement->query, s->spec.mode, &t->plan, e) != 0)
         return -1;

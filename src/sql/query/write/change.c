@@ -14,6 +14,7 @@
 struct ei_prepare_input ei_change_input(const struct ei_query *q, struct ei_arena *a) {
     return (struct ei_prepare_input){.arena = a,
                                      .user = q->asker.user,
+                                     .settings = q->settings,
                                      .catalog = q->catalog,
                                      .host = q->host,
                                      .who = {q->asker.user, (enum ei_access)q->asker.access}};

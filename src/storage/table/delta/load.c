@@ -225,7 +225,8 @@ static int64_t last_checkpoint(struct ei_delta_log log) {
 /* Users share no states: one may not be allowed to read the files that another has read. */
 static char *cache_key(struct ei_delta_log log, const char *slot) {
     const char *user = log.table->storage.user.name;
-    return ei_asprintf("%s\n%s\n%s", slot, user != NULL ? user : "", log.directory);
+    return ei_asprintf("%s\n%s\n%llx\n%s", slot, user != NULL ? user : "",
+                       (unsigned long long)log.table->storage.user.session, log.directory);
 }
 
 int ei_delta_load(struct ei_delta_log log, int64_t version, struct ei_delta_state **out,

@@ -139,9 +139,9 @@ static int place_files(const struct committing *x, struct ei_error *e) {
     struct placer others[THREADS - 1];
     size_t started = 0;
     for (; started < EI_MIN(x->c->count / FILES_A_THREAD, EI_ARRAY_LEN(others)); started++) {
-        others[started] = (struct placer){
-            .placing = &p,
-            .far = {NULL, f->user, f->accounts, f->name, .last_server = f->last_server}};
+        others[started] = (struct placer){.placing = &p,
+                                          .far = {NULL, f->user, f->accounts, f->name, f->session,
+                                                  .last_server = f->last_server}};
         if (pthread_create(&others[started].thread, NULL, run_placer, &others[started]) != 0)
             break;
     }

@@ -21,7 +21,8 @@ static const struct ei_file_system *file_system(const struct ei_write *w) {
 }
 
 struct ei_storage ei_staging_storage(const struct ei_write *w) {
-    return (struct ei_storage){w->storage.agent, {w->storage.user.name, true}};
+    return (struct ei_storage){w->storage.agent,
+                               {w->storage.user.name, true, w->storage.user.session}};
 }
 
 int ei_staging_begin(struct ei_write *w, struct ei_error *e) {

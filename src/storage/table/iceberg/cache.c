@@ -20,7 +20,8 @@ static void create_cache(void) {
 }
 
 static char *key_of(const struct ei_storage *s, const char *path) {
-    return ei_asprintf("%s\n%s", s->user.name != NULL ? s->user.name : "", path);
+    return ei_asprintf("%s\n%llx\n%s", s->user.name != NULL ? s->user.name : "",
+                       (unsigned long long)s->user.session, path);
 }
 
 static bool recall(const struct ei_storage *s, const char *path, struct ei_buf *out) {
