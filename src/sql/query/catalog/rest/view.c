@@ -124,6 +124,38 @@ static int check_writable(const struct ei_table_definition *d, struct ei_error *
     return 0;
 }
 
+static bool is_same_version(json_object *a, json_object *b) {
+    static const char *const MEMBERS[] = {"schema-id", "summary", "representations",
+                                          "default-catalog", "default-namespace"};
+    bool same = true;
+    for (size_t i = 0; i < EI_ARRAY_LEN(MEMBERS); i++)
+        same = same && ei_doc_same(a, b, MEMBERS[i]);
+    return same;
+}
+
+/* Takes the schema over. A server adds nothing that the view has, so that must be named by its id.
+ */
+static void put_version(struct ei_arena *a, const struct ei_table_definition *d, json_object *old,
+                        json_object *schema, json_object *body) {
+    int64_t schema_id = LAST_ADDED, version_id = LAST_ADDED;
+    EI_DOC_EACH(known, old, "schemas")
+        if (ei_doc_same(known, schema, "fields"))
+            schema_id = ei_doc_int(known, "schema-id", LAST_ADDED);
+    json_object *version = version_of(a, d, schema_id);
+    EI_DOC_EACH(known, old, "versions")
+        if (is_same_version(known, version))
+            version_id = ei_doc_int(known, "version-id", LAST_ADDED);
+    if (schema_id == LAST_ADDED)
+        ei_doc_set(ei_iceberg_update(body, "add-schema"), "schema", json_object_get(schema));
+    if (version_id == LAST_ADDED)
+        ei_doc_set(ei_iceberg_update(body, "add-view-version"), "view-version",
+                   json_object_get(version));
+    ei_doc_set_int(ei_iceberg_update(body, "set-current-view-version"), "view-version-id",
+                   version_id);
+    json_object_put(schema);
+    json_object_put(version);
+}
+
 int ei_rest_view_write(struct ei_arena *a, const struct ei_table_definition *d, json_object *old,
                        json_object *body, struct ei_error *e) {
     json_object *schema = check_writable(d, e) == 0 ? schema_of(a, d, e) : NULL;
@@ -139,11 +171,7 @@ int ei_rest_view_write(struct ei_arena *a, const struct ei_table_definition *d, 
     json_object *same = json_tokener_parse("{\"type\":\"assert-view-uuid\"}"), *removal = NULL;
     ei_doc_set_text(same, "uuid", ei_doc_text(old, "view-uuid"));
     ei_doc_append(body, "requirements", same);
-    ei_doc_set(ei_iceberg_update(body, "add-schema"), "schema", schema);
-    ei_doc_set(ei_iceberg_update(body, "add-view-version"), "view-version",
-               version_of(a, d, LAST_ADDED));
-    ei_doc_set_int(ei_iceberg_update(body, "set-current-view-version"), "view-version-id",
-                   LAST_ADDED);
+    put_version(a, d, old, schema, body);
     json_object *properties = ei_doc_object(ei_iceberg_update(body, "set-properties"), "updates");
     put_properties(a, d, properties);
     EI_DOC_MEMBERS(was, old, "properties") {
