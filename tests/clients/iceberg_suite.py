@@ -22,6 +22,7 @@ SETTINGS = {"spark.sql.catalog.rest": "org.apache.iceberg.spark.SparkCatalog", "
             "spark.sql.catalog.rest.uri": "http://localhost:8181",
             "spark.sql.catalog.hive": "org.apache.iceberg.spark.SparkCatalog", "spark.sql.catalog.hive.type": "hive",
             "spark.sql.catalog.hive.uri": "thrift://localhost:9083",
+            "spark.hadoop.hive.metastore.uris": "thrift://localhost:9083",
             "spark.sql.defaultCatalog": "rest", "spark.sql.ansi.enabled": "false"}
 
 

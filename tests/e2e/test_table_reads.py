@@ -21,7 +21,7 @@ from pyiceberg import manifest, transforms  # noqa: E402
 from pyiceberg.typedef import Record  # noqa: E402
 
 from far import ok  # noqa: E402
-from harness import sample, temporary, wait_until  # noqa: E402
+from harness import full_only, sample, temporary, wait_until  # noqa: E402
 from iceberg_tables import create_table  # noqa: E402
 from other_stores import OtherStores  # noqa: E402
 from spark_session import connect, error_of  # noqa: E402
@@ -426,6 +426,26 @@ def test_the_store_and_s3():
         assert rows(join) == rows(f"FROM '{uri}.parquet'") == [(2500,)]
         assert len({r for r in requests if "remote/part-" in r}) == uri.startswith("s3"), requests
         assert rows(f"SELECT count(*), count(DISTINCT noise) FROM delta_scan('{uri}')") == [(4009, 4000)]
+
+
+@full_only
+def test_large_orc_and_avro_files_at_s3():
+    """Tasks share each file, and fetch only parts of it. The two columns swap their names."""
+    for kind, options in (("orc", ", stripe_size 500000"), ("avro", "")):
+        home = f"s3://bucket/{kind}"
+        for statement in (
+            f"COPY (SELECT range AS a, sha256(range::TEXT) AS b FROM range(100000)) TO '{home}/files/all.{kind}' "
+            f"(FORMAT {kind}{options})",
+            f"CREATE TABLE in_{kind} (a BIGINT, b TEXT) USING iceberg LOCATION '{home}/t' "
+            "TBLPROPERTIES ('write.delete.mode' = 'merge-on-read')",
+            f"CALL system.add_files('in_{kind}', '{kind}.\"{home}/files\"')",
+            *(f"ALTER TABLE in_{kind} RENAME COLUMN {names}" for names in ("a TO c", "b TO a", "c TO b")),
+        ):
+            ok(CLUSTER, "sql", statement)
+        assert rows(f"SELECT sum(b) FROM in_{kind}") == [(4999950000,)]
+        ok(CLUSTER, "sql", f"DELETE FROM in_{kind} WHERE b % 10 = 3")
+        assert rows(f"SELECT count(DISTINCT b), bool_and(a = sha256(b::TEXT) AND b % 10 <> 3) FROM in_{kind}") == [
+            (90000, True)]
 
 
 os.environ.update(STORES.environment)
