@@ -195,6 +195,11 @@ int ei_list_functions(struct ei_compiler *c, struct ei_strings database, const c
     return 0;
 }
 
+/* Iceberg's catalogs, unlike the session's, leave views out of SHOW TABLES. */
+static bool is_iceberg_view(const struct ei_object *o) {
+    return o->kind == EI_OBJECT_VIEW && o->attached != NULL && o->attached->ops->update != NULL;
+}
+
 const struct ei_rel *ei_show_names(struct ei_compiler *c, const struct ei_spark_command *command) {
     struct ei_objects list = {0};
     struct ei_report r = {c, "namespace"};
@@ -221,7 +226,7 @@ const struct ei_rel *ei_show_names(struct ei_compiler *c, const struct ei_spark_
             EI_ROW(&r, ei_format(c, EI_SPARK_CATALOG ".%s.%s", o->database, o->name));
         else if (strchr(r.columns, ' ') == NULL)
             EI_ROW(&r, o->name);
-        else if (!views || o->kind >= EI_OBJECT_VIEW)
+        else if (views ? o->kind >= EI_OBJECT_VIEW : !is_iceberg_view(o))
             EI_ROW(&r, o->database, o->name, ei_flag(o->view != NULL));
     }
     return rc == 0 ? ei_report_rel(&r) : NULL;
