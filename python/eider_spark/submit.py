@@ -240,6 +240,8 @@ def _run(command: str, arguments: argparse.Namespace) -> None:
     if python is not None and settings.is_default():
         _check_python(command, python)
     _warn_of_memory(command, conf)
+    if command != "spark-submit":  # Spark's shells use the metastore without enableHiveSupport()
+        conf.setdefault("spark.sql.catalogImplementation", "hive")
     if command == "pyspark":
         _shell(conf, python)
     if command == "spark-sql":

@@ -216,17 +216,19 @@ def test_hive_site():
     (home / "job.py").write_text(HIVE_SITE_PROGRAM)
     assert CLUSTER.cli("spark", "home", f"{home}/spark").returncode == 0
 
-    def submit(text, argument):
+    def submit(text, *words, command="spark-submit"):
         (home / "hive-site.xml").write_text(text)
-        return harness.run([f"{home}/spark/bin/spark-submit", "job.py", argument], timeout=300, cwd=home, env={
+        return harness.run([f"{home}/spark/bin/{command}", *words], timeout=300, cwd=home, env={
             "EIDER_DATA_DIR": CLUSTER.directory, "PYSPARK_PYTHON": harness.client_python("spark"),
             "HADOOP_CONF_DIR": str(home)})
 
     text = "".join(f"<property><name>{name}</name><value>{value}</value></property>" for name, value in site.items())
+    text = f"<configuration>{text}</configuration>"
+    assert "of_glue" in submit(text, "-e", "SHOW DATABASES", command="spark-sql").stdout
     for argument, wanted in (("hive", "True\n"), ("plain", "False\n")):
-        done = submit(f"<configuration>{text}</configuration>", argument)
+        done = submit(text, "job.py", argument)
         assert done.stdout == wanted, (argument, done.stdout, done.stderr[-2000:])
-    assert f"{home}/hive-site.xml is not valid XML" in submit("<configuration>", "hive").stderr
+    assert f"{home}/hive-site.xml is not valid XML" in submit("<configuration>", "job.py", "hive").stderr
 
 
 def test_metastore_on_s3():
