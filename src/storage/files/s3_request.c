@@ -80,10 +80,9 @@ static int refusal(const struct ei_foreign *at, const struct ei_s3_endpoint *to,
             "set fs.s3a.access.key, or allow the machine's role with " EI_MACHINE_ROLE_VARIABLE,
             at->uri,
             at->far->user != NULL ? " of the account that your tasks run as, on each machine" : "");
-    bool denied = status == 403 || strcmp(code, "ExpiredToken") == 0 ||
-                  (status == 400 && strcmp(r->method, "HEAD") == 0);
-    return ei_fail(e, denied ? EI_DENIED : EI_IO, "%s: S3 answers %d%s%s%s%s", at->uri, status,
-                   code[0] != '\0' ? " " : "", code, message[0] != '\0' ? ": " : "", message);
+    return ei_fail(e, status == 403 ? EI_DENIED : EI_IO, "%s: S3 answers %d%s%s%s%s", at->uri,
+                   status, code[0] != '\0' ? " " : "", code, message[0] != '\0' ? ": " : "",
+                   message);
 }
 
 /* ---- addresses ---- */
