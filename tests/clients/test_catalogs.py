@@ -2,6 +2,8 @@
 
 import json
 import os
+import pathlib
+import shutil
 import subprocess
 import sys
 import urllib.request
@@ -149,7 +151,10 @@ def test_glue():
         checks.check_databases(s, "ice")
         checks.check_table(s, "USING iceberg")
         checks.check_commits(s, proxy, b"UpdateTable", concurrent_writers=False)  # moto accepts a stale VersionId
+        location = pathlib.Path(s.detail("orders", "Location").removeprefix("file:"))
         share_with_pyiceberg(s, options)
+        assert not [path for path in location.rglob("*") if path.is_file()]
+        shutil.rmtree(location)  # PURGE leaves the directories, and a new Delta table needs an empty place
         CLUSTER.sql(f"CREATE CONNECTION glue 'glue://us-east-1?glue.endpoint={options['glue.endpoint']}'")
         s.run("USE glue.one")
         checks.check_table(s, "USING delta", renames=False)
