@@ -1,8 +1,7 @@
 """Runs the Delta tests of the package pysail against Eider, or with LAKEHOUSE_SPARK against that server.
 
 delta_sail_suite.py [PYTEST_OPTION...]. Steps that compare Sail's plans, file names or the exact text of its log files
-are left out, and an expected error may have any message. build/sail_tests must have pysail 0.7.2, pytest 9.1,
-pytest-bdd 8, syrupy 5, jinja2, jsonpath-ng and pyyaml."""
+are left out, and an expected error may have any message."""
 import contextlib
 import os
 import sys

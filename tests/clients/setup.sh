@@ -13,6 +13,9 @@ done
 [ -d "$build/parquet_writers" ] || "$build/python/bin/python" -m pip -q install --no-deps --target "$build/parquet_writers" \
     polars==2.2.0 polars-runtime-32==2.2.0 fastparquet==2026.11.0 packaging==26.4 ||
     echo "clients: Polars and fastparquet cannot be installed" >&2
+[ -d "$build/sail_tests" ] || "$build/python/bin/python" -m pip -q install --target "$build/sail_tests" pysail==0.7.2 \
+    pytest==9.1.1 pytest-bdd==8.1.0 pytest-timeout==2.4.0 syrupy==5.5.3 jinja2==3.1.6 jsonpath-ng==1.18.0 pyyaml==6.0.5 ||
+    echo "clients: the tests of pysail cannot be installed" >&2
 [ -d "$build/bi" ] ||
     { "$build/python/bin/python" -m pip -q install --only-binary :all: --target "$build/bi" 'dbt-core==1.11.*' dbt-spark==1.11.0 \
         'sqlalchemy==2.0.*' bitarray && "$build/python/bin/python" -m pip -q install --no-deps --target "$build/bi" impyla==0.24.0; } ||
