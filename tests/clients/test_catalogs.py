@@ -222,7 +222,7 @@ def test_spark_shares_the_metastore():
                 "PARTITIONED BY (k)"
                 for name, how in zip(names(owner), STORAGE)
             ),
-            f"CREATE VIEW {owner} (n) AS SELECT id + 1 FROM {owner}0",
+            f"CREATE VIEW {owner} (n) AS SELECT id + 1 AS m FROM {owner}0",
         ]
 
     def fill(owner):
