@@ -136,10 +136,15 @@ int ei_aws_account_credentials(struct ei_aws *aws, struct ei_credentials *out, s
 
 /* ---- the session ---- */
 
+/* A secret on a command line shows in `ps`, so it may stay in the environment. */
 static int from_simple(struct ei_aws *aws, struct ei_credentials *out, struct ei_error *e) {
-    return take_keys((struct ei_credentials){ei_aws_setting(aws, "access.key"),
-                                             ei_aws_setting(aws, "secret.key")},
-                     "fs.s3a", out, e);
+    struct ei_credentials keys = {ei_aws_setting(aws, "access.key"),
+                                  ei_aws_setting(aws, "secret.key")};
+    if (keys.secret == NULL && aws->may_use_account) {
+        keys.secret = ei_cloud_variable(aws->cloud, "AWS_SECRET_ACCESS_KEY");
+        keys.token = ei_cloud_variable(aws->cloud, "AWS_SESSION_TOKEN");
+    }
+    return take_keys(keys, "fs.s3a", out, e);
 }
 
 static int from_temporary(struct ei_aws *aws, struct ei_credentials *out, struct ei_error *e) {
