@@ -20,7 +20,8 @@ MEMORY_GROUPS = "/sys/fs/cgroup/memory"
 
 
 def node(cluster, name="worker-1"):
-    return {n["name"]: n for n in cluster.rest("GET", "/v1/nodes")[1]["nodes"]}[name]
+    return wait_until(lambda: {n["name"]: n for n in cluster.rest("GET", "/v1/nodes")[1]["nodes"]}.get(name), 12,
+                      f"{name} has registered")
 
 
 def wait_state(cluster, state, name="worker-1", seconds=12):

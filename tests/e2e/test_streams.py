@@ -146,7 +146,7 @@ def test_kafka_to_a_table_to_a_table():
                 "SELECT word, count(*) FROM stream(words) GROUP BY ALL")
     kafka.send("words", [b"b", b"c"], partition=1)
     gives("FROM counts ORDER BY 1", [["a", 2], ["b", 2], ["c", 1]])
-    assert "keeps up" in CLUSTER.cli("why", "stream/counted").stdout
+    wait_until(lambda: "keeps up" in CLUSTER.cli("why", "stream/counted").stdout, 30, "the stream has reported")
     assert CLUSTER.cli("stream", "pause", "taken").returncode == 0
     assert [row[:2] for row in CLUSTER.sql("SHOW STREAMS").rows if row[0] == "taken"] == [("taken", "paused")]
     assert "needs a watermark" in CLUSTER.error(
