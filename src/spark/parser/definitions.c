@@ -277,6 +277,10 @@ static void parse_function(struct ei_parser *p, struct ei_spark_command *out) {
     if (ei_sees(p, "AS"))
         ei_parser_refuse(p, "A function that is a Java class (write it in SQL or Python)");
     out->columns = parse_columns(p, true);
+    for (size_t i = 0; i < out->columns.count; i++)
+        if (out->columns.items[i].metadata != NULL)
+            ei_parser_fail(p, "INVALID_SQL_SYNTAX.CREATE_FUNC_WITH_GENERATED_COLUMNS_AS_PARAMETERS",
+                           "A parameter of a function cannot be a generated column.");
     out->returns_table = ei_accept(p, "RETURNS TABLE");
     if (out->returns_table && ei_sees(p, "( )"))
         ei_parser_fail(p, "PARSE_SYNTAX_ERROR", "RETURNS TABLE needs at least one column.");
