@@ -53,7 +53,9 @@ int ei_change_replace(const struct ei_prepare_input *in, const char *key,
         out->definition->key = ei_arena_strdup(&out->memory, key);
         out->definition->name = out->change.name;
         out->definition->created_ms = ei_unix_ms();
+        /* A submitted job stores the entry, where `cached` is part of the statistics. */
         out->definition->statistics = NULL;
+        ei_definition_set_statistics(&out->memory, out->definition, 0, NULL);
     }
     return 0;
 }
