@@ -228,10 +228,10 @@ def check_release(commit):
     with Cluster(directory=directory, options=options) as new:
         check_state(new, features)
         assert not options or predictions(port, "load", model) == predicted
+        lost = promised - interface(new)  # while the PySpark jobs are still among the latest
+        assert not lost, f"gone since {commit}: {sorted(lost)}"
         if "streams" in features:
             pick(new, 2)
-        lost = promised - interface(new)
-        assert not lost, f"gone since {commit}: {sorted(lost)}"
         check_clients(new, commit)
         check_plugin(new, commit)
         says(new, "kv", "delete", "/harvest/pears")
