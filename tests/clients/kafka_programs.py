@@ -125,7 +125,6 @@ def small_limit_of_the_topic(topic):
     admin.create(topic, settings={"max.message.bytes": 50000})
     rows = spark.range(0, 9000, 1, 1).selectExpr("lpad(id, 300, '0') AS value")
     kafka(rows.write, topic=topic).save()
-    kafka(rows.write, topic=topic, **{"kafka.batch.size": 200000, "kafka.linger.ms": 200}).save()
     large = kafka(spark.sql("SELECT repeat('x', 60000) AS value").write, topic=topic)
     return or_fails(large.save), sizes(topic, **{"kafka.fetch.max.bytes": 40000})
 

@@ -60,6 +60,15 @@ def test_same_answers_as_spark():
     assert len(wanted) >= 9 and not different, "\n".join([*different, errors])
 
 
+def test_a_batch_above_the_limit_of_the_topic_is_split():
+    """Spark fails here, so it cannot be the oracle."""
+    broker().create("narrow", settings={"max.message.bytes": 50000})
+    rows = session().range(0, 9000, 1, 1).selectExpr("lpad(id, 300, '0') AS value")
+    kafka(rows.write, topic="narrow", **{"kafka.batch.size": 200000, "kafka.linger.ms": 200}).save()
+    got = kafka(session().read, subscribe="narrow").load().selectExpr("CAST(value AS STRING)").collect()
+    assert sorted(int(row.value) for row in got) == list(range(9000))
+
+
 def test_partitions_are_added_under_a_stream():
     broker().create("growing")
     streams, sent = both_kinds("growing"), ""
